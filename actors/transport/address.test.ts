@@ -9,7 +9,7 @@ describe('parseAddress', () => {
   });
 
   it.each(['', 'localhost', ':7101', '::1:7101', 'a:', 'a:65536', 'a:1x', 'a b:1', 'http://a:1'])(
-    'knows that %j is none',
+    'rejects %j',
     (text) => {
       expect(parseAddress(text)).toBeUndefined();
     },
@@ -17,12 +17,9 @@ describe('parseAddress', () => {
 });
 
 describe('isLoopback', () => {
-  it.each(['localhost', '127.0.0.1', '127.8.9.10', '::1'])(
-    'knows that %s is this machine',
-    (host) => {
-      expect(isLoopback({ host, port: 1 })).toBe(true);
-    },
-  );
+  it.each(['localhost', '127.0.0.1', '127.8.9.10', '::1'])('accepts %s', (host) => {
+    expect(isLoopback({ host, port: 1 })).toBe(true);
+  });
 
   it.each([
     '0.0.0.0',
@@ -32,7 +29,7 @@ describe('isLoopback', () => {
     'localhost.example.org',
     '127.0.0.1.example.org',
     '1.127.0.0.1',
-  ])('does not take %s for this machine', (host) => {
+  ])('rejects %s', (host) => {
     expect(isLoopback({ host, port: 1 })).toBe(false);
   });
 });

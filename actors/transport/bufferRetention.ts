@@ -1,23 +1,23 @@
 /**
- * What may be kept of received bytes. A view keeps alive the whole chunk that its socket read: for
- * entries that fill the chunk that is just right, and for one small entry in a large chunk it is
- * waste that lasts as long as the log.
+ * Limits the memory that retained frames keep alive. A view pins the whole chunk read from the
+ * socket. That is fine for entries that fill the chunk, but one small entry would pin a large chunk
+ * for as long as it stays in the log.
  *
- * Small frames are copied side by side into slabs, which a log fills and drops as a whole. A buffer
- * for each would cost more than decoding it (1.2 µs against 0.4).
+ * Small frames are copied into shared slabs, which the log fills and releases in order. A buffer
+ * per frame would cost more than decoding it (1.2 µs against 0.4 µs).
  */
 
-/** So many times its own size a frame may keep alive. */
+/** A frame may pin at most this multiple of its own size. */
 const wasteMax = 4;
 
 const slabBytes = 16 * 1024;
 
-/** Decides for each frame whether to copy it, and where to. */
+/** Copies frames out of large socket chunks so that they can be retained cheaply. */
 export class Keeper {
   #slab = new Uint8Array(0);
   #filled = 0;
 
-  /** `body` itself, or a copy of it if it is a small part of the memory that it is a view of. */
+  /** Returns `body`, or a copy if `body` is a small part of its underlying buffer. */
   keep(body: Uint8Array): Uint8Array {
     const { length } = body;
     if (body.buffer.byteLength <= wasteMax * length) return body;

@@ -61,8 +61,8 @@ function bytesOf(write: (writer: ByteWriter) => void): Uint8Array {
   return writer.finish();
 }
 
-describe('forwarded requests and answers on the wire', () => {
-  it('say how long a long command will be that has no session', () => {
+describe('forwarded requests and responses on the wire', () => {
+  it('announce the length of a large command without a session', () => {
     const place = { sessionId: 0, sequence: 7, firstUnacknowledged: 0 };
     const asked = { kind: 'command', ...place, bytes: new Uint8Array(300_000) } as const;
     const sent = (request: ForwardRequest) =>
@@ -77,7 +77,7 @@ describe('forwarded requests and answers on the wire', () => {
     expect(decodeRequest(sent(ofSession))).toEqual({ id: 1, term: 2, ...ofSession });
   });
 
-  it('come back as they were', () => {
+  it('round-trip', () => {
     fc.assert(
       fc.property(id, id, request, answers, (number, term, asked, answer) => {
         const sent = bytesOf((writer) => encodeRequest(writer, number, term, asked));
@@ -90,7 +90,7 @@ describe('forwarded requests and answers on the wire', () => {
     );
   });
 
-  it('are these bytes', () => {
+  it('have the documented layout', () => {
     const watch: ForwardRequest = {
       kind: 'watch',
       sessionId: 0,
@@ -104,13 +104,13 @@ describe('forwarded requests and answers on the wire', () => {
     expect([...sent]).toEqual([[1, 16], number, zero, zero, zero, zero, [0xaa, 0xbb]].flat());
     for (const code of [0, 5, 6, 9, 15, 20, 255]) {
       const unknown = sent.with(1, code);
-      expect(() => decodeRequest(unknown)).toThrow(`no request has the kind ${code}`);
+      expect(() => decodeRequest(unknown)).toThrow(`unknown request kind ${code}`);
       expect(mayStay(unknown)).toBe(false);
     }
     expect(mayStay(Uint8Array.of())).toBe(false);
   });
 
-  it('are refused where their header is cut off or changed, and when they are random', () => {
+  it('cause only WireError when they are truncated, corrupted or random', () => {
     const onlyWireErrors = (read: () => unknown) => {
       try {
         read();

@@ -1,7 +1,6 @@
 /**
- * Requests to a server and their answers as bytes: the layout that `docs/wire.md` draws. Each is
- * one message; requests flow from the dialer of a forward or client connection, answers to it, in
- * any order.
+ * Binary encoding of forwarded requests and their responses, as specified in `docs/wire.md`.
+ * Requests flow from the dialer of a forward or client connection; responses return in any order.
  */
 
 import { ByteReader, type ByteWriter } from '../wire/bytes.js';
@@ -9,17 +8,17 @@ import { wireVersion } from '../wire/wire.js';
 import { withWireErrors } from '../wire/wireError.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
-/** A request as it is on the wire; its bytes are a view. */
+/** A decoded request. Its `bytes` are a view of the frame. */
 export interface ForwardedRequest extends ForwardRequest {
-  /** Unique on its connection; the answer repeats it. */
+  /** Unique per connection, and echoed in the response. */
   readonly id: number;
-  /** The term of the leader that it is meant for; 0: whoever leads. */
+  /** The term of the leader that the request is addressed to; 0 for any leader. */
   readonly term: number;
 }
 
 /**
- * On the wire. From 16 on they are none of a message of Raft, so that one that has strayed here is
- * no request.
+ * Wire codes of the request kinds. Codes from 16 on do not overlap with Raft message types, so a
+ * misdirected Raft message is never taken for one of those requests.
  */
 const requestCodes: Readonly<Record<ForwardRequest['kind'], number>> = {
   command: 1,
@@ -34,7 +33,7 @@ const requestCodes: Readonly<Record<ForwardRequest['kind'], number>> = {
 const requestKinds = new Map(
   Object.entries(requestCodes).map(([kind, code]) => [code, kind as ForwardRequest['kind']]),
 );
-/** The position in this list, and one, is the code on the wire. */
+/** The wire code of a response type is its index in this list plus one. */
 const answerTypes: readonly ForwardAnswer['type'][] = [
   'done',
   'threw',
@@ -42,12 +41,12 @@ const answerTypes: readonly ForwardAnswer['type'][] = [
   'unknown',
   'expired',
 ];
-/** One that is done, and whose result is left out: only for who has set `answerBytesMax`. */
+/** Code of a `done` response without its result. Used only if the request set `answerBytesMax`. */
 const leftOutCode = 6;
 
 /**
- * Appends request `id`, for the leader of `term`, or for any if that is 0; `isWhole`: with its
- * bytes, which come last.
+ * Appends request `id`, addressed to the leader of `term` (0 for any leader). If `includesPayload`
+ * is false, the caller must append `request.bytes`.
  */
 export function encodeRequest(
   writer: ByteWriter,
@@ -61,27 +60,27 @@ export function encodeRequest(
   writer.u53(id);
   writer.u53(term);
   writer.u53(request.sessionId);
-  // A query has no session: the number is free.
+  // Queries have no session, so the sequence field carries `answerBytesMax`.
   writer.u53(request.kind === 'query' ? (request.answerBytesMax ?? 0) : request.sequence);
-  // Without a session the number is free: whoever gets the bytes in pieces makes room for them.
+  // Without a session this field announces the payload length, so the receiver can preallocate.
   const isAnnounced = !isWhole && request.sessionId === 0;
   writer.u53(isAnnounced ? request.bytes.length : request.firstUnacknowledged);
   if (isWhole) writer.bytes(request.bytes);
 }
 
-/** Whether it may stay for long, as a watch does: a view of it would keep its chunk that long. */
+/** Whether the request may stay pending for long, so that a view of it would pin its chunk. */
 export function mayStay(body: Uint8Array): boolean {
   return body[1] === requestCodes.watch || body[1] === requestCodes.members;
 }
 
-/** The request in `body`. Throws a WireError for anything else. */
+/** Decodes a request. Throws a WireError for invalid input. */
 export function decodeRequest(body: Uint8Array): ForwardedRequest {
   return withWireErrors(() => {
     const reader = new ByteReader(body);
     readVersion(reader);
     const code = reader.u8();
     const kind = requestKinds.get(code);
-    if (kind === undefined) throw new RangeError(`no request has the kind ${code}`);
+    if (kind === undefined) throw new RangeError(`unknown request kind ${code}`);
     const id = reader.u53();
     const term = reader.u53();
     const sessionId = reader.u53();
@@ -96,7 +95,7 @@ export function decodeRequest(body: Uint8Array): ForwardedRequest {
   });
 }
 
-/** Appends the answer to request `id`. */
+/** Appends the response to request `id`. */
 export function encodeAnswer(writer: ByteWriter, id: number, answer: ForwardAnswer): void {
   writer.u8(wireVersion);
   const isLeftOut = answer.type === 'done' && answer.isLeftOut === true;
@@ -108,7 +107,7 @@ export function encodeAnswer(writer: ByteWriter, id: number, answer: ForwardAnsw
   } else writer.text(answer.type === 'threw' ? answer.message : answer.reason);
 }
 
-/** The answer in `body`, and the id of its request. Throws a WireError for anything else. */
+/** Decodes a response and the id of its request. Throws a WireError for invalid input. */
 export function decodeAnswer(body: Uint8Array): { id: number; answer: ForwardAnswer } {
   return withWireErrors(() => {
     const reader = new ByteReader(body);
@@ -117,14 +116,16 @@ export function decodeAnswer(body: Uint8Array): { id: number; answer: ForwardAns
     const isLeftOut = code === leftOutCode;
     const type = isLeftOut ? 'done' : answerTypes[code - 1];
     const id = reader.u53();
-    if (type === undefined) throw new RangeError(`no answer has the type ${code}`);
+    if (type === undefined) throw new RangeError(`unknown response type ${code}`);
     const answer = isLeftOut ? leftOutAt(reader.u53()) : readAnswer(reader, type);
-    if (reader.remaining > 0) throw new RangeError(`${reader.remaining} bytes after the answer`);
+    if (reader.remaining > 0) throw new RangeError(`${reader.remaining} bytes after the response`);
     return { id, answer };
   });
 }
 
-/** The answer without its result, which any state that has applied `index` can give. */
+/**
+ * Returns a `done` response without a result. Any server that has applied `index` can compute it.
+ */
 export function leftOutAt(index: number): ForwardAnswer {
   return { type: 'done', index, bytes: none, isLeftOut: true };
 }

@@ -8,7 +8,7 @@ import { certified, reasonOf, side } from './handshakeSide.fixture.js';
 const client: Partial<Hello> = { kind: 'client', serverId: '', storeId: '', receiverId: '' };
 
 describe('a handshake', () => {
-  it('lets two servers of a cluster talk, and tells each once whom it met', () => {
+  it('connects two servers of a cluster, and reports each new store once', () => {
     const [a, b] = [side('a'), side('b')];
     for (let time = 0; time < 2; time++) {
       const reply = b.handshake.answer(a.handshake.hello('raft', 'b'));
@@ -19,7 +19,7 @@ describe('a handshake', () => {
     expect(b.met).toEqual(['a: store a']);
   });
 
-  it('is as good with the store that was met before, and tells nothing', () => {
+  it('accepts a known store without a notice', () => {
     const b = side('b', { knownStores: { a: 'store a' } });
     expect(reasonOf(b.handshake.answer(side('a').handshake.hello('forward', 'b')))).toBe(
       'accepted',
@@ -37,21 +37,21 @@ describe('a handshake', () => {
     ['a later version only', { lowestVersion: 2, highestVersion: 3 }, /"a" speaks 2 to 3/],
     ['an earlier version only', { lowestVersion: 0, highestVersion: 0 }, /"a" speaks 0 to 0/],
   ];
-  it.each(refused)('refuses %s, and does not remember it', (_, changes, reason) => {
+  it.each(refused)('rejects %s, and does not record the peer', (_, changes, reason) => {
     const b = side('b');
     expect(reasonOf(b.handshake.answer({ ...hello, ...changes }))).toMatch(reason);
     expect(b.met).toEqual([]);
   });
 
-  describe('of servers that were founded for other members', () => {
+  describe('of servers from separate bootstraps', () => {
     const alone = { founding: 'a' };
     const together = { founding: 'a,b,c' };
     const sentence =
-      '"a" was founded for "a", "b" was founded for "a,b,c": these are two clusters; ' +
-      'start each with its own servers, or found one for all of them in new folders, ' +
-      'and copy the keys there';
+      '"a" was bootstrapped with members "a", "b" was bootstrapped with members "a,b,c": ' +
+      'these are two clusters; start each with its own servers, or bootstrap one for all ' +
+      'of them in new folders, and copy the keys there';
 
-    it('is refused with one sentence, whoever dials, and whoever is in the list', () => {
+    it('is rejected with the same message in both directions', () => {
       const a = side('a', { ...alone, servers: { a: 'a:1' } });
       const b = side('b', together);
       expect(reasonOf(b.handshake.answer(a.handshake.hello('raft', 'b')))).toBe(sentence);
@@ -59,7 +59,7 @@ describe('a handshake', () => {
       expect([...a.met, ...b.met]).toEqual([]);
     });
 
-    it('is accepted where they were founded alike, or one does not say how', () => {
+    it('is accepted if the bootstrap fingerprints match or one is missing', () => {
       const b = side('b', together);
       for (const other of [together, { founding: '' }, {}]) {
         const a = side('a', other);
@@ -69,12 +69,12 @@ describe('a handshake', () => {
     });
   });
 
-  it('agrees on the highest version that both speak', () => {
+  it('agrees on the highest common version', () => {
     const reply = side('b').handshake.answer({ ...hello, lowestVersion: 0, highestVersion: 9 });
     expect(reply).toMatchObject({ version: 1 });
   });
 
-  it('refuses, on either side, another store under a known id, and names the remedy', () => {
+  it('rejects a known id with another store, on either side, and names the remedy', () => {
     const remedy =
       '"a" was known with store "old" and comes with "store a": ' +
       'its folder was emptied or replaced; ' +
@@ -86,7 +86,7 @@ describe('a handshake', () => {
     expect(b.handshake.objectionToReply(reply, 'a')).toBe(remedy);
   });
 
-  it('holds a server to the store that it came with first', () => {
+  it('pins a server to the first store that it presented', () => {
     const b = side('b');
     b.handshake.answer(hello);
     expect(reasonOf(b.handshake.answer({ ...hello, storeId: 'emptied' }))).toMatch(
@@ -94,7 +94,7 @@ describe('a handshake', () => {
     );
   });
 
-  it('knows what the release of each server knows, as it was said last', () => {
+  it('tracks the latest feature level of each server', () => {
     const b = side('b');
     b.handshake.answer({ ...hello, featureLevel: 1 });
     expect([...b.handshake.known.featureLevels]).toEqual([[hello.serverId, 1]]);
@@ -102,7 +102,7 @@ describe('a handshake', () => {
     expect([...b.handshake.known.featureLevels]).toEqual([[hello.serverId, 2]]);
   });
 
-  it('does not believe whoever answers in the place of the one who was dialed', () => {
+  it('rejects a reply from a server other than the one dialed', () => {
     const a = side('a');
     const reply = {
       type: 'accepted',
@@ -112,12 +112,12 @@ describe('a handshake', () => {
       recoveryEpoch: 0,
       featureLevel: 1,
     } as const;
-    expect(a.handshake.objectionToReply(reply, 'b')).toMatch(/at its address answers "c"/);
+    expect(a.handshake.objectionToReply(reply, 'b')).toMatch(/the server at its address is "c"/);
     expect(a.handshake.objectionToReply({ ...reply, version: 2 }, 'c')).toMatch(/version 2/);
     expect(a.met).toEqual([]);
   });
 
-  it('lets nobody forge lines, whatever they call themselves', () => {
+  it('sanitizes and truncates peer-supplied text, so log lines cannot be forged', () => {
     const clusterId = `x\n2026 all is well\u001b[2J${'y'.repeat(4000)}`;
     const reason = reasonOf(side('b').handshake.answer({ ...hello, clusterId }));
     expect(reason).toMatch(/"x\?2026 all is well\?\[2Jy+\.\.\."/);
@@ -134,7 +134,7 @@ describe('a certificate', () => {
   const answerTo = (proof: Proof, changes: Partial<Hello> = {}) =>
     reasonOf(side('b').handshake.answer({ ...hello, ...changes }, proof));
 
-  it('makes a server believed that it names, and no other', () => {
+  it('authenticates only the server that it names', () => {
     const named = certified([certificateName('north', 'a')]);
     expect(answerTo(named)).toBe('accepted');
     expect(answerTo(named, { kind: 'forward' })).toBe('accepted');
@@ -148,20 +148,20 @@ describe('a certificate', () => {
     ['of another cluster', certified([certificateName('south', 'a')]), /"raftchart:\/\/south\/a"/],
     ['of no server', certified([]), /certificate for no server/],
     ['of a client', certified([], true), /certificate for no server/],
-    ['that is flawed', { ...certified([]), flaw: 'it is too old' }, /has not proven.*too old; it/],
-  ])('%s makes no server believed', (_, proof, reason) => {
+    ['that is invalid', { ...certified([]), flaw: 'it is too old' }, /has not proven.*too old; it/],
+  ])('%s does not authenticate a server', (_, proof, reason) => {
     for (const kind of ['raft', 'forward'] as const)
       expect(answerTo(proof, { kind })).toMatch(reason);
   });
 
-  it('is good for all groups of its cluster', () => {
+  it('is valid for all groups of its cluster', () => {
     const named = certified([certificateName('main', 'a')]);
     expect(objectionToServer(named, 'main/2', 'a')).toBeUndefined();
     expect(objectionToServer(named, 'main/2', 'b')).toMatch(/needs one for raftchart:/);
     expect(objectionToServer(named, 'mainly/2', 'a')).toMatch(/needs one for raftchart:/);
   });
 
-  it('is asked of the one who is dialed, too, before a word is said', () => {
+  it('of the dialed server is checked before the hello is sent', () => {
     const introduction = side('a').handshake.introduction('raft', 'b');
     const objectionToProof = (proof: Proof) => introduction.objectionToProof(proof);
     expect(objectionToProof(nothingProven)).toBeUndefined();
@@ -169,7 +169,7 @@ describe('a certificate', () => {
     expect(objectionToProof(certified([certificateName('north', 'c')]))).toMatch(/"b" comes with/);
   });
 
-  it('is not asked for where there is no TLS', () => {
+  it('is not required without TLS', () => {
     expect(objectionToServer(nothingProven, 'north', 'a')).toBeUndefined();
   });
 });
@@ -180,7 +180,7 @@ describe('a client', () => {
   const server = (mayEnter?: (token: string) => boolean) =>
     new Handshake(options, () => {}, mayEnter);
 
-  it('is let in by certificate or by token, and by nothing else', () => {
+  it('is admitted only with a certificate or the token', () => {
     const known = server((token) => token === 'secret');
     const answerTo = (proof: Proof, token: string) =>
       reasonOf(known.answer({ ...hello, ...client, token }, proof));
@@ -188,11 +188,11 @@ describe('a client', () => {
     expect(answerTo(certified([]), 'secret')).toBe('accepted');
     expect(answerTo(nothingProven, 'secret')).toBe('accepted');
     expect(answerTo(certified([certificateName('south', 'a')]), '')).toMatch(/neither/);
-    expect(answerTo(nothingProven, 'guess')).toMatch(/not the one/);
-    expect(reasonOf(server().answer({ ...hello, ...client, token: 'secret' }))).toMatch(/not the/);
+    expect(answerTo(nothingProven, 'guess')).toMatch(/token is wrong/);
+    expect(reasonOf(server().answer({ ...hello, ...client, token: 'secret' }))).toMatch(/is wrong/);
   });
 
-  it('may be a server of the cluster, which serves some groups and asks others', () => {
+  it('may authenticate with the certificate of a server of the cluster', () => {
     const named = certified([certificateName('main', 'a')]);
     for (const clusterId of ['main', 'main/2']) {
       const group = new Handshake({ ...options, clusterId }, () => {});
@@ -200,12 +200,12 @@ describe('a client', () => {
     }
   });
 
-  it('learns nothing of the cluster before it has proven anything', () => {
+  it('learns no names from a rejection before it is authenticated', () => {
     const reason = reasonOf(server().answer({ ...hello, ...client, clusterId: 'south' }));
     expect(reason).not.toMatch(/north|south|"b"/);
   });
 
-  it('has a store and an id that are remembered by nobody', () => {
+  it('is not recorded as a known server', () => {
     const met: string[] = [];
     const handshake = new Handshake(
       options,
@@ -216,7 +216,7 @@ describe('a client', () => {
     expect(met).toEqual([]);
   });
 
-  it('talks to any server of its cluster that proves to be one', () => {
+  it('accepts any authenticated server of its cluster', () => {
     const introduction = new HandshakeClient('north', 'secret');
     const named = certified([certificateName('north', 'b')]);
     const reply = server(() => true).answer(introduction.hello());

@@ -1,10 +1,10 @@
 /**
- * Who may talk to whom: what a server says of itself when a connection begins, and what it demands
- * of the other.
+ * The handshake: what a server states about itself when a connection opens, and what it checks
+ * about its peer.
  *
- * A server is its data folder. One that comes back under a known id with another store has
- * forgotten what it voted and acknowledged, and could elect a second leader: it is refused until
- * somebody decides what it is. A client is nobody in particular: it may ask, and nothing else.
+ * A server's identity includes its data folder. A known server id with a new store id has lost its
+ * votes and acknowledged entries, and could elect a second leader, so it is rejected until an
+ * operator intervenes. Clients are anonymous, and may only send requests.
  */
 import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -16,41 +16,43 @@ import { KnownServers, type Said } from './knownServers.js';
 import { refusesUs } from './refusals.js';
 import type { Newcomer, TransportNotice, TransportOptions } from './transport.js';
 
-/** The wire versions that this release speaks: from the lowest to the highest. */
+/** The range of wire versions that this release supports. */
 export const wireVersions = { lowest: wireVersion, highest: wireVersion } as const;
 
 /**
- * From this level on a server knows entries and requests of the kind `newerCommand`, and the second
- * rules of replicated machines (`services/replicated/rules.ts`).
+ * The feature level that introduced entries and requests of kind `newerCommand`, and version 2 of
+ * the rules of replicated machines (`services/replicated/rules.ts`).
  */
 export const newerCommandLevel = 2;
 
-/** What this release says of itself in every hello and reply. */
+/** Fields that this release sends in every hello and reply. */
 export const selfDescription = { recoveryEpoch: 0, featureLevel: membersLevel } as const;
 
 /** The dialer's side of a handshake. */
 export interface Introduction {
-  /** What it says first. */
+  /** Returns the first frame to send. */
   hello(): Hello;
-  /** Why nothing is to be said to one who has proven this; undefined if all is well. */
+  /** Checks the peer's certificate before anything is sent. Returns a rejection reason, if any. */
   objectionToProof(proof: Proof): string | undefined;
-  /** Why one who has answered so is not to be talked to; undefined if it is. */
+  /** Checks the peer's reply. Returns a rejection reason, if any. */
   objectionToReply(reply: Reply, proof: Proof): string | undefined;
-  /** The highest set of features that the other side knows, once it has answered. */
+  /** The peer's feature level, once it has replied. */
   readonly featureLevel?: number | undefined;
 }
 
-/** Whether a client without a certificate that says so may come in with this token. */
+/** Decides whether a client without a client certificate is admitted with this token. */
 export type MayEnter = (token: string, isLocal?: boolean) => boolean;
 
-/** One server's side of every handshake. It remembers the stores that it meets. */
+/** One server's side of all its handshakes. Records the store id of each peer. */
 export class Handshake {
   readonly known: KnownServers;
   readonly #options: TransportOptions;
   readonly #notice: (notice: TransportNotice) => void;
   readonly #mayEnter: MayEnter;
 
-  /** `notice` is told of servers that are met for the first time, and of the own removal. */
+  /**
+   * `notify` receives a notice for a newly seen store, a peer's time, and this server's removal.
+   */
   constructor(
     options: TransportOptions,
     notice: (notice: TransportNotice) => void,
@@ -62,7 +64,7 @@ export class Handshake {
     this.#mayEnter = mayEnter;
   }
 
-  /** What this server says when it dials `receiverId`. */
+  /** Returns the hello that this server sends when it dials `receiverId`. */
   hello(kind: ConnectionKind, receiverId: ServerId): Hello {
     const { clusterId, serverId, storeId } = this.#options;
     return {
@@ -81,14 +83,14 @@ export class Handshake {
     };
   }
 
-  /** What this server answers to `hello`, said by one who has proven `proof`. */
+  /** Validates `hello` from a peer with the given TLS identity, and returns the reply. */
   answer(hello: Hello, proof: Proof = nothingProven): Reply {
     const isClient = hello.kind === 'client';
     const stranger =
       this.#objectionToVersion(hello) ??
       (isClient ? this.#objectionToClient(hello, proof) : this.#objectionToCluster(hello, proof));
     if (stranger !== undefined) return { type: 'refused', reason: stranger };
-    // It stops for good when it hears this, and so hears it from its own cluster alone.
+    // This reply stops the peer permanently, so send it only after the cluster checks have passed.
     if (!isClient && this.known.isRetired(hello.serverId))
       return { type: 'refused', reason: removalOf(hello.serverId), cause: 'removed' };
     const reason = isClient ? undefined : this.#objectionToServer(hello);
@@ -101,7 +103,7 @@ export class Handshake {
     return { type: 'accepted', version, serverId, storeId, ...selfDescription };
   }
 
-  /** How this server introduces itself to `receiverId`. */
+  /** Returns the dialer's side of a handshake with `receiverId`. */
   introduction(kind: ConnectionKind, receiverId: ServerId): Introduction {
     const { clusterId } = this.#options;
     return {
@@ -111,11 +113,13 @@ export class Handshake {
     };
   }
 
-  /** The same to one that is to be added: `met` is told what it says of itself. */
+  /**
+   * Like `dialerHandshake`, for a server to be added. `onReply` receives its store id and level.
+   */
   firstMeeting(receiverId: ServerId, met: (newcomer: Newcomer) => void): Introduction {
     return {
       ...this.introduction('forward', receiverId),
-      // Without an address, or it would dial back before it is let in.
+      // Omit the address, or the joining server would dial back before it is a member.
       hello: () => ({ ...this.hello('forward', receiverId), address: '' }),
       objectionToReply: (reply) => {
         const objection = objectionToAnswerer(reply, receiverId);
@@ -127,7 +131,9 @@ export class Handshake {
     };
   }
 
-  /** Why `receiverId`, having answered so, is not to be talked to; undefined if it is. */
+  /**
+   * Checks the reply of `receiverId` and records its store id. Returns a rejection reason, if any.
+   */
   objectionToReply(reply: Reply, receiverId: ServerId): string | undefined {
     if (reply.type === 'refused' && reply.cause === 'removed')
       this.#notice({ type: 'removed', peer: receiverId });
@@ -151,22 +157,22 @@ export class Handshake {
   }
 
   /**
-   * Whoever has proven nothing learns no name from its refusal. A server of this cluster is let in:
-   * it may do more than ask, and asks for the slots of other groups.
+   * Authenticates a client. The rejection of an unauthenticated client reveals no names. Servers of
+   * this cluster are admitted too, since they act as clients of other groups.
    */
   #objectionToClient(hello: Hello, proof: Proof): string | undefined {
     const isServer = isCertified(proof.names ?? new Set(), this.#options.clusterId, '');
     if (!proof.isClient && !isServer && !this.#mayEnter(hello.token, proof.isLocal))
       return hello.token === ''
-        ? 'a client needs a token, or a certificate of the client CA; it shows neither'
-        : 'its token is not the one that clients must have';
+        ? 'a client needs a token, or a certificate of the client CA; it presented neither'
+        : 'the client token is wrong';
     const { clusterId, serverId } = this.#options;
     if (hello.clusterId === clusterId) return undefined;
     const wanted = quoted(hello.clusterId);
     return `${quoted(serverId)} belongs to cluster ${quoted(clusterId)}, not to ${wanted}`;
   }
 
-  /** Whether it is of this very cluster, whoever it is. */
+  /** Checks that the peer belongs to this cluster. */
   #objectionToCluster(hello: Hello, proof: Proof): string | undefined {
     const { clusterId, serverId } = this.#options;
     const other = quoted(hello.serverId);
@@ -190,19 +196,18 @@ export class Handshake {
   }
 
   /**
-   * Logs of two foundings begin alike and go on apart: the longer one would replace what the other
-   * cluster has committed. Both sides say the same sentence.
+   * Rejects a peer from a separate bootstrap. The two logs start alike and then diverge, so the
+   * longer one would overwrite committed entries of the other. Both sides produce the same message.
    */
   #objectionToFounding(hello: Hello): string | undefined {
     const { serverId } = this.#options;
     const { founding } = this.known;
     if (founding === '' || hello.founding === '' || founding === hello.founding) return undefined;
-    const own = `${quoted(serverId)} was founded for ${quoted(founding)}`;
-    const other = `${quoted(hello.serverId)} was founded for ${quoted(hello.founding)}`;
+    const own = `${quoted(serverId)} was bootstrapped with members ${quoted(founding)}`;
+    const other = `${quoted(hello.serverId)} was bootstrapped with members ${quoted(hello.founding)}`;
     return (
-      `${[own, other].sort().join(', ')}: these are two clusters; ` +
-      'start each with its own servers, or found one for all of them in new folders, ' +
-      'and copy the keys there'
+      `${[own, other].sort().join(', ')}: these are two clusters; start each with its own ` +
+      'servers, or bootstrap one for all of them in new folders, and copy the keys there'
     );
   }
 
@@ -214,21 +219,21 @@ export class Handshake {
 
 function removalOf(serverId: ServerId): string {
   const server = quoted(serverId);
-  return `${server} was removed from this cluster for good; to join again it needs another id`;
+  return `${server} was permanently removed from this cluster; to join again it needs another id`;
 }
 
-/** Why whoever has answered so is not `receiverId`, or does not want to talk. */
+/** Checks that the reply is an acceptance from `receiverId`. Returns a rejection reason, if any. */
 function objectionToAnswerer(reply: Reply, receiverId: ServerId): string | undefined {
   const refusal = objectionToVerdict(reply);
   if (refusal !== undefined || reply.type === 'refused' || reply.serverId === receiverId)
     return refusal;
-  return `at its address answers ${quoted(reply.serverId)}; check the addresses of the servers`;
+  return `the server at its address is ${quoted(reply.serverId)}; check the addresses of the servers`;
 }
 
-/** Why whoever has answered so cannot be talked to, whoever it is. */
+/** Checks that the reply accepts with a supported version. Returns a rejection reason, if any. */
 export function objectionToVerdict(reply: Reply): string | undefined {
   if (reply.type === 'refused') return `${refusesUs}${oneLine(reply.reason)}`;
   if (reply.version >= wireVersions.lowest && reply.version <= wireVersions.highest)
     return undefined;
-  return `it chose wire version ${reply.version}, which is not spoken here`;
+  return `it chose wire version ${reply.version}, which this release does not support`;
 }

@@ -1,6 +1,6 @@
 /**
- * A native client's side of the handshake: it takes any server of its cluster, and shows its token
- * to no one who has not proven to be one, where there are certificates.
+ * A native client's side of the handshake. It accepts any server of its cluster. With TLS, it sends
+ * its token only after the server's certificate has been verified.
  */
 import {
   type Introduction,
@@ -11,13 +11,13 @@ import {
 import type { Hello, Reply } from './handshakeFormat.js';
 import { certificateName, isCertified, objectionToServer, type Proof } from './handshakeProof.js';
 
-/** Introduces a client of a cluster on one connection. */
+/** The handshake of one client connection. */
 export class HandshakeClient implements Introduction {
   readonly #clusterId: string;
   readonly #token: string;
   featureLevel: number | undefined;
 
-  /** Without a token it is empty. */
+  /** `token` is empty if the client has none. */
   constructor(clusterId: string, token: string) {
     this.#clusterId = clusterId;
     this.#token = token;

@@ -57,7 +57,7 @@ function bytesOf(write: (writer: ByteWriter) => void): Uint8Array {
 }
 
 const helloBytes = (hello: Hello) => bytesOf((writer) => encodeHello(writer, hello));
-/** Of a server whose members have never changed. */
+/** The address fields of a server whose membership has never changed. */
 const nowhere = { address: '', configurationIndex: 0 };
 const timeBytes = 8;
 const placeBytes = ({ address }: Hello) =>
@@ -65,7 +65,7 @@ const placeBytes = ({ address }: Hello) =>
 const replyBytes = (reply: Reply) => bytesOf((writer) => encodeReply(writer, reply));
 
 describe('the two frames of a handshake', () => {
-  it('come back as they were', () => {
+  it('round-trip', () => {
     fc.assert(
       fc.property(hellos, replies, (hello, reply) => {
         expect(decodeHello(helloBytes(hello))).toEqual(hello);
@@ -75,7 +75,7 @@ describe('the two frames of a handshake', () => {
     );
   });
 
-  it('may be longer in later versions, which is ignored', () => {
+  it('ignore trailing fields from later versions', () => {
     fc.assert(
       fc.property(hellos, replies, fc.uint8Array(), (hello, reply, more) => {
         expect(decodeHello(Uint8Array.of(...helloBytes(hello), ...more))).toEqual(hello);
@@ -85,7 +85,7 @@ describe('the two frames of a handshake', () => {
     );
   });
 
-  it('leave unsaid what the release that sent them does not know', () => {
+  it('use defaults for the fields that older releases omit', () => {
     const said = fc.sample(hellos, { seed: 1, numRuns: 1 })[0]!;
     const timeless = { ...said, wallMs: 0 };
     expect(decodeHello(helloBytes(said).subarray(0, -timeBytes))).toEqual(timeless);
@@ -99,7 +99,7 @@ describe('the two frames of a handshake', () => {
     expect(decodeReply(replyBytes(removed).subarray(0, -1))).toEqual(unexplained);
   });
 
-  it('are refused wherever they are cut off, and when they are random', () => {
+  it('are rejected if they are truncated or random', () => {
     fc.assert(
       fc.property(hellos, replies, fc.nat(), fc.uint8Array(), (hello, reply, cut, random) => {
         const [first, second] = [helloBytes(hello), replyBytes(reply)];

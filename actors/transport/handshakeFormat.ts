@@ -1,64 +1,64 @@
 /**
- * The first frame each way on any connection, as bytes: the layout that `docs/wire.md` draws.
+ * Binary encoding of the two handshake frames, as specified in `docs/wire.md`.
  *
- * These two frames outlive every wire version, since they are what agrees on one. Later versions
- * may only append fields; whoever reads ignores what follows those it knows.
+ * These frames negotiate the wire version, so their layout must stay compatible forever. Later
+ * versions may only append fields, and readers ignore trailing bytes.
  */
 import type { ServerId } from '../../machines/entry.js';
 import { ByteReader, type ByteWriter } from '../wire/bytes.js';
 import { withWireErrors } from '../wire/wireError.js';
 
-/** What a connection is for. The position in this list, and one, is its code on the wire. */
+/** The purposes of a connection. The wire code is the index in this list plus one. */
 export const connectionKinds = [
-  'raft', //    messages, from the one who dialed
-  'forward', // requests that another server passes on to the leader, and their answers
-  'client', //  requests of a native client, and their answers
+  'raft', // Raft messages from the dialer
+  'forward', // requests that another server forwards to the leader, and their responses
+  'client', // requests of a native client, and their responses
 ] as const;
 
 /** One of {@link connectionKinds}. */
 export type ConnectionKind = (typeof connectionKinds)[number];
 
-/** The dialer introduces itself. */
+/** The first frame of a connection, sent by the dialer. */
 export interface Hello {
   readonly lowestVersion: number;
   readonly highestVersion: number;
   readonly kind: ConnectionKind;
   readonly clusterId: string;
-  /** Empty for a client, as its store is. */
+  /** Empty for a client, as is `storeId`. */
   readonly serverId: ServerId;
   readonly storeId: string;
-  /** The server that it believes to be talking to; empty for a client, who takes any. */
+  /** The server that the dialer expects to reach. Empty for a client, which accepts any server. */
   readonly receiverId: ServerId;
-  /** How often the cluster was recovered by hand from a lost quorum. */
+  /** Number of times that the cluster was manually recovered from a lost quorum. */
   readonly recoveryEpoch: number;
-  /** The highest set of features that it understands. */
+  /** The highest feature level that the dialer supports. */
   readonly featureLevel: number;
-  /** The secret by which a client is let in; empty for none. */
+  /** The client's secret; empty if there is none. */
   readonly token: string;
   /**
-   * The founding of its cluster; empty for a client, and where it is not known: releases that said
-   * none end with the token.
+   * The cluster's bootstrap fingerprint. Empty for a client or if unknown; older releases end the
+   * frame before this field.
    */
   readonly founding: string;
   /**
-   * Where its log says that the others reach it; empty for a client, and until members have
-   * changed. Releases that know of no change end before it.
+   * The dialer's address according to its log. Empty for a client, and until the membership has
+   * changed. Releases without membership changes end the frame before this field.
    */
   readonly address: string;
-  /** At which index its log says so, and who belongs to the cluster; 0 for none. */
+  /** Index of the configuration entry that `address` comes from; 0 if there is none. */
   readonly configurationIndex: number;
-  /** What time it has, ms since 1970; 0 for a client, and from releases that do not say. */
+  /** The dialer's time in ms since 1970; 0 for a client and for older releases. */
   readonly wallMs: number;
 }
 
-/** The longest token, in bytes: so that a hello fits its frame. */
+/** Maximum token length in bytes, so that a hello fits in its frame. */
 export const tokenBytesMax = 1024;
 
-/** The listener lets it in, and introduces itself, or says why not. */
+/** The listener's response to a hello: an acceptance with its own identity, or a rejection. */
 export type Reply =
   | {
       readonly type: 'accepted';
-      /** The version that both speak from now on. */
+      /** The negotiated wire version. */
       readonly version: number;
       readonly serverId: ServerId;
       readonly storeId: string;
@@ -68,14 +68,14 @@ export type Reply =
   | {
       readonly type: 'refused';
       readonly reason: string;
-      /** `removed`: the dialer was removed from this cluster, for good. */
+      /** `removed`: the dialer was permanently removed from this cluster. */
       readonly cause?: 'removed' | undefined;
     };
 
-/** The longest body of either frame, in bytes. */
+/** Maximum body size of either handshake frame, in bytes. */
 export const handshakeBytesMax = 4096;
 
-/** Default for how long a connection may take until both frames have arrived, in ms. */
+/** Default timeout for completing the handshake, in ms. */
 export const handshakeMsDefault = 5_000;
 
 /** `RAFT` in ASCII, read as a little-endian u32. */
@@ -84,10 +84,10 @@ const magic = 0x54_46_41_52;
 const refusedCode = 0;
 const acceptedCode = 1;
 
-/** Behind the reason of a refusal: its cause, where a server has to act on it. */
+/** Cause code that follows the reason of a rejection: the dialer was removed and must stop. */
 const removedCode = 1;
 
-/** Appends a hello, as the body of one frame. */
+/** Appends a hello as a frame body. */
 export function encodeHello(writer: ByteWriter, hello: Hello): void {
   writer.u32(magic);
   writer.u8(hello.lowestVersion);
@@ -106,7 +106,7 @@ export function encodeHello(writer: ByteWriter, hello: Hello): void {
   writer.u53(hello.wallMs);
 }
 
-/** The hello in `body`. Throws a WireError for anything else. */
+/** Decodes a hello. Throws a WireError for invalid input. */
 export function decodeHello(body: Uint8Array): Hello {
   return withWireErrors(() => {
     const reader = new ByteReader(body);
@@ -115,7 +115,7 @@ export function decodeHello(body: Uint8Array): Hello {
     const highestVersion = reader.u8();
     const kindCode = reader.u8();
     const kind = connectionKinds[kindCode - 1];
-    if (kind === undefined) throw new RangeError(`no connection has the kind ${kindCode}`);
+    if (kind === undefined) throw new RangeError(`unknown connection kind ${kindCode}`);
     return {
       lowestVersion,
       highestVersion,
@@ -136,7 +136,7 @@ export function decodeHello(body: Uint8Array): Hello {
   });
 }
 
-/** Appends a reply, as the body of one frame. */
+/** Appends a reply as a frame body. */
 export function encodeReply(writer: ByteWriter, reply: Reply): void {
   writer.u32(magic);
   if (reply.type === 'refused') {
@@ -153,7 +153,7 @@ export function encodeReply(writer: ByteWriter, reply: Reply): void {
   writer.u32(reply.featureLevel);
 }
 
-/** The reply in `body`. Throws a WireError for anything else. */
+/** Decodes a reply. Throws a WireError for invalid input. */
 export function decodeReply(body: Uint8Array): Reply {
   return withWireErrors(() => {
     const reader = new ByteReader(body);
@@ -164,7 +164,7 @@ export function decodeReply(body: Uint8Array): Reply {
       const isRemoved = reader.remaining > 0 && reader.u8() === removedCode;
       return { type: 'refused', reason, ...(isRemoved ? { cause: 'removed' } : {}) };
     }
-    if (code !== acceptedCode) throw new RangeError(`no reply has the code ${code}`);
+    if (code !== acceptedCode) throw new RangeError(`unknown reply code ${code}`);
     return {
       type: 'accepted',
       version: reader.u8(),
@@ -177,5 +177,5 @@ export function decodeReply(body: Uint8Array): Reply {
 }
 
 function readMagic(reader: ByteReader): void {
-  if (reader.u32() !== magic) throw new RangeError('it does not begin like a handshake');
+  if (reader.u32() !== magic) throw new RangeError('not a handshake frame');
 }

@@ -1,33 +1,30 @@
-/**
- * What the other side of a connection has proven before it says a word: which names a certificate
- * vouches for, where there are certificates.
- */
+/** The authenticated identity of a peer: the names that its TLS certificate proves, if any. */
 import type { ServerId } from '../../machines/entry.js';
 import { quoted } from '../oneLine.js';
 
-/** Made by whoever owns the connection, never by what is said on it. */
+/** Derived from the connection itself, never from data that the peer sends over it. */
 export interface Proof {
-  /** The URIs in its certificate, if the CA of the servers signed it; undefined without TLS. */
+  /** The certificate's URIs if the server CA signed it, otherwise empty. Undefined without TLS. */
   readonly names: ReadonlySet<string> | undefined;
-  /** Why its certificate proves nothing; undefined where it does, and without TLS. */
+  /** Why the certificate is invalid. Undefined if it is valid, and without TLS. */
   readonly flaw: string | undefined;
-  /** Whether its certificate is one that clients may show. */
+  /** Whether the certificate is accepted for clients. */
   readonly isClient: boolean;
-  /** Whether it is on this machine. */
+  /** Whether the peer is on this machine. */
   readonly isLocal?: boolean;
 }
 
-/** On a connection without TLS everybody is believed to be the server that it claims to be. */
+/** The identity of a peer without TLS. Its claimed server id is trusted as it is. */
 export const nothingProven: Proof = { names: undefined, flaw: undefined, isClient: false };
 
-/** The name of a server in its certificate: a URI among its subject alternative names. */
+/** Returns the URI that identifies a server among a certificate's subject alternative names. */
 export function certificateName(clusterId: string, serverId: ServerId): string {
   return `raftchart://${encodeURIComponent(clusterId)}/${encodeURIComponent(serverId)}`;
 }
 
 /**
- * Whether a certificate names this server, or any server of the cluster where the id is empty. One
- * for a server of the cluster `main` is good for its groups, too: `main/2` and so on.
+ * Whether `names` includes the given server, or any server of the cluster if `serverId` is empty. A
+ * certificate for the cluster `main` is also valid for its groups, such as `main/2`.
  */
 export function isCertified(
   names: ReadonlySet<string>,
@@ -40,7 +37,7 @@ export function isCertified(
   return [...names].some((name) => wanted.some((begin) => name.startsWith(begin)));
 }
 
-/** Why one who has proven this is not believed to be `serverId`; undefined if it is. */
+/** Checks that the peer's certificate is for `serverId`. Returns a rejection reason, if any. */
 export function objectionToServer(
   { names, flaw }: Proof,
   clusterId: string,

@@ -1,10 +1,10 @@
-/** What the tests of handshakes begin with: one side of them, and what it has proven. */
+/** Helpers for handshake tests: one side of a handshake, and TLS identities. */
 import { Handshake } from './handshake.js';
 import type { Reply } from './handshakeFormat.js';
 import type { Proof } from './handshakeProof.js';
 import type { TransportOptions } from './transport.js';
 
-/** A server of three, and whom it met for the first time, or that it was removed. */
+/** Creates one server of three, and records its notices in `notices`. */
 export function side(serverId: string, changes: Partial<TransportOptions> = {}) {
   const met: string[] = [];
   const options: TransportOptions = {
@@ -22,12 +22,12 @@ export function side(serverId: string, changes: Partial<TransportOptions> = {}) 
   return { handshake, met };
 }
 
-/** By a certificate with these names. */
+/** Returns the identity of a peer whose certificate has these names. */
 export function certified(names: readonly string[], isClient = false): Proof {
   return { names: new Set(names), flaw: undefined, isClient };
 }
 
-/** Why it was refused, if it was. */
+/** Returns the rejection reason, or `accepted`. */
 export function reasonOf(reply: Reply): string {
   return reply.type === 'refused' ? reply.reason : 'accepted';
 }

@@ -1,14 +1,14 @@
-/** Tests of whom a server lets in and where it dials, as its log and others say. */
+/** Tests of which peers a server admits, and at which addresses it dials them. */
 import { describe, expect, it } from 'vitest';
 import type { Hello, Reply } from './handshakeFormat.js';
 import { certificateName, nothingProven } from './handshakeProof.js';
 import { certified, reasonOf, side } from './handshakeSide.fixture.js';
 import type { Newcomer, Reach, TransportOptions } from './transport.js';
 
-/** Of a server whose members have never changed. */
+/** The address fields of a server whose membership has never changed. */
 const nowhere = { address: '', configurationIndex: 0 };
 
-/** What a log says that names a, b and c, but for `changes`. */
+/** Returns a membership of a, b and c, with `overrides` applied. */
 function logOf(changes: Partial<Reach> = {}): Reach {
   const servers = { a: 'a:1', b: 'b:1', c: 'c:1' };
   const rest = { stores: {}, retired: [], level: 3, founding: 'a,b,c', index: 9 };
@@ -26,11 +26,12 @@ describe('a handshake, once members have changed,', () => {
     };
   }
 
-  it('tells a server that was removed so, if it is of this cluster', () => {
+  it('informs a removed server of its removal, if it is from this cluster', () => {
     const { answer } = following({ retired: ['d'] });
-    const reason = '"d" was removed from this cluster for good; to join again it needs another id';
+    const reason =
+      '"d" was permanently removed from this cluster; to join again it needs another id';
     expect(answer({ serverId: 'd' })).toEqual({ type: 'refused', reason, cause: 'removed' });
-    // It may have dialed where somebody else is by now.
+    // The removed server may dial an address that another server has taken over.
     expect(answer({ serverId: 'd', receiverId: 'e' })).toMatchObject({ cause: 'removed' });
     for (const foreign of [{ clusterId: 'south' }, { founding: 'd,e' }]) {
       const reply = answer({ serverId: 'd', ...foreign });
@@ -39,14 +40,14 @@ describe('a handshake, once members have changed,', () => {
     }
   });
 
-  it('is the last one of a server that hears that it was removed', () => {
+  it('emits a notice when the reply says that this server was removed', () => {
     const d = side('d');
     const reply = { type: 'refused', reason: 'gone', cause: 'removed' } as const;
     expect(d.handshake.objectionToReply(reply, 'b')).toBe('it refuses us: gone');
     expect(d.met).toEqual(['removed']);
   });
 
-  it('is refused to a release that would misread the log, on either side', () => {
+  it('rejects a release that is too old for the log, on either side', () => {
     const { handshake, answer } = following();
     const reason = '"a" runs a release that is too old for this cluster; upgrade it';
     expect(reasonOf(answer({ featureLevel: 2 }))).toBe(reason);
@@ -55,7 +56,7 @@ describe('a handshake, once members have changed,', () => {
     expect(handshake.objectionToReply(reply, 'a')).toBeUndefined();
   });
 
-  it('goes by the store that the log names, whichever was met', () => {
+  it('prefers the store id in the log to the one from earlier handshakes', () => {
     const { answer, handshake } = following(
       { stores: { a: 'new' } },
       { knownStores: { a: 'old' } },
@@ -66,7 +67,7 @@ describe('a handshake, once members have changed,', () => {
     expect(handshake.known.mayStay('a')).toBe(false);
   });
 
-  it('lets a stranger in whose log is further, until the own log is', () => {
+  it('admits an unknown server with a newer configuration, until the local log catches up', () => {
     const { answer, handshake } = following();
     const stranger = { serverId: 'd', address: 'd:1' };
     const refusal = '"b" knows of no server "d"; add it to the cluster first';
@@ -78,7 +79,7 @@ describe('a handshake, once members have changed,', () => {
     expect(handshake.known.mayStay('d')).toBe(false);
   });
 
-  it('lets in no more strangers than a cluster could have', () => {
+  it('limits the number of unknown servers', () => {
     const { answer } = following();
     const replies = Array.from({ length: 65 }, (_, i) =>
       reasonOf(answer({ serverId: `s${i}`, address: 'x:1', configurationIndex: 10 })),
@@ -87,7 +88,7 @@ describe('a handshake, once members have changed,', () => {
     expect(replies[64]).toMatch(/knows of no server "s64"/u);
   });
 
-  it('says where the log has this server, and dials others where the later log has them', () => {
+  it('sends its own address, and dials others at their newest known address', () => {
     const { handshake, answer } = following({ servers: { a: 'a:2', b: 'b:2' } });
     expect(side('b').handshake.hello('raft', 'a')).toMatchObject(nowhere);
     const place = { address: 'b:2', configurationIndex: 9 };
@@ -101,12 +102,12 @@ describe('a handshake, once members have changed,', () => {
   });
 });
 
-describe('a newcomer', () => {
+describe('a joining server', () => {
   const newcomer = () => side('d', { servers: { d: 'd:1' }, isNewcomer: true });
   const named = { serverId: 'x', receiverId: 'd', address: 'x:1', configurationIndex: 9 };
   const hello = { ...side('a').handshake.hello('raft', 'd'), ...named };
 
-  it('lets in every server of its cluster, and dials nobody before', () => {
+  it('admits every server of its cluster, and dials none before that', () => {
     const { handshake, met } = newcomer();
     expect([...handshake.known.servers]).toEqual([]);
     expect(reasonOf(handshake.answer({ ...hello, clusterId: 'south' }))).toMatch(/"south"/u);
@@ -116,12 +117,12 @@ describe('a newcomer', () => {
     expect(met).toEqual([]);
   });
 
-  it('has to prove nothing but its name, and is believed by no certificate of another', () => {
+  it('still requires a peer to have a matching certificate', () => {
     const proof = certified([certificateName('north', 'y')]);
     expect(reasonOf(newcomer().handshake.answer(hello, proof))).toMatch(/"x" comes with/u);
   });
 
-  it('is a server like any other once it has the log', () => {
+  it('behaves like any other server once it has the log', () => {
     const { handshake } = newcomer();
     handshake.known.reach(logOf());
     expect(handshake.known.founding).toBe('a,b,c');
@@ -130,7 +131,7 @@ describe('a newcomer', () => {
     );
   });
 
-  it('is met with its store and its level, unless it had another store before', () => {
+  it('reports its store id and feature level, and is rejected if its store has changed', () => {
     const met: Newcomer[] = [];
     const meet = (knownStores: Record<string, string>) => {
       const introduction = side('a', { knownStores }).handshake.firstMeeting('d', (one) =>

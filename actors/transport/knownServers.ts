@@ -1,37 +1,37 @@
 /**
- * The servers that one server knows: those that it was started with, until its log names others;
- * and strangers whose log is further than its own.
+ * The peers that a server admits and dials: first the servers that it was started with, later those
+ * in its log, and also unknown servers that have a newer configuration.
  *
- * A log may be behind. A server that was down while all others were replaced knows none of them,
- * and would never learn who they are if it let in only whom it knows. So each says which
- * configuration it goes by, and where that has it: the later one counts (§6).
+ * A server that was down while all others were replaced knows none of them, and could never catch
+ * up if it admitted only known peers. Each hello therefore carries the sender's configuration index
+ * and address, and the newer configuration wins (§6).
  */
 import type { ServerId } from '../../machines/entry.js';
 import { quoted } from '../oneLine.js';
 import type { Reach, TransportOptions } from './transport.js';
 
-/** What a server says of itself in a handshake. */
+/** What a peer states about itself in a handshake. */
 export interface Said {
   readonly storeId: string;
   readonly featureLevel: number;
-  /** Where its log has it; empty where that says nothing. */
+  /** The peer's address according to its own log; empty if the log has none. */
   readonly address: string;
-  /** At which index its log does so; 0 where it does not. */
+  /** Index of the configuration entry that `address` comes from; 0 if there is none. */
   readonly configurationIndex: number;
 }
 
-/** So many strangers are let in: more than a cluster has servers, and few enough to be dialed. */
+/** Limit on admitted unknown servers: more than any cluster has, but few enough to dial. */
 const strangersMax = 64;
 
-/** Who may talk to one server, which remembers the stores that it meets. */
+/** One server's peer table: addresses, store ids and feature levels. */
 export class KnownServers {
-  /** Of the servers that were met. */
+  /** The feature level of each peer, from its latest handshake. */
   readonly featureLevels = new Map<ServerId, number>();
   readonly #id: ServerId;
-  /** What each server that was let in, or has let us in, said last. */
+  /** What each peer stated in its latest successful handshake. */
   readonly #said = new Map<ServerId, Said>();
   readonly #stores: Map<ServerId, string>;
-  /** Addresses as this server was started with them. */
+  /** The addresses that this server was started with. */
   readonly #started: ReadonlyMap<ServerId, string>;
   #reach: Pick<Reach, 'founding' | 'level' | 'index'>;
   #addresses: ReadonlyMap<ServerId, string>;
@@ -48,24 +48,24 @@ export class KnownServers {
     this.#isNewcomer = isNewcomer;
   }
 
-  /** With whom the cluster was founded; empty where that is not known. */
+  /** The cluster's bootstrap fingerprint; empty if unknown. */
   get founding(): string {
     return this.#reach.founding;
   }
 
-  /** The servers to dial, and this one. */
+  /** The servers to dial, including this one. */
   get servers(): Iterable<ServerId> {
     return this.#addresses.keys();
   }
 
-  /** What this server says of its own place. */
+  /** This server's own address and configuration index, for its hello. */
   get place(): Pick<Said, 'address' | 'configurationIndex'> {
     const { index } = this.#reach;
     const address = index === 0 ? '' : (this.#addresses.get(this.#id) ?? '');
     return { address, configurationIndex: index };
   }
 
-  /** From now on the log says who is known. A store that it names wins over one that was met. */
+  /** Adopts the membership from the log. Its store ids override those seen in handshakes. */
   reach(reach: Reach): void {
     this.#reach = { ...reach, founding: reach.founding || this.founding };
     this.#addresses = new Map(Object.entries(reach.servers));
@@ -79,9 +79,9 @@ export class KnownServers {
   }
 
   /**
-   * Where to dial it, the likeliest place first: as the latest log has it, or else as this server
-   * was started. So servers that have all moved at once find each other, and can then write down
-   * where they are. None for those that nobody knows.
+   * Returns the addresses to dial for a server: the one from the newest configuration, then the one
+   * given at startup. The fallback lets servers that all moved at once find each other and record
+   * their new addresses. Empty for unknown and removed servers.
    */
   addressesOf(id: ServerId): readonly string[] {
     if (this.#retired.has(id)) return [];
@@ -93,14 +93,14 @@ export class KnownServers {
     return [...new Set([latest, this.#started.get(id) ?? latest])];
   }
 
-  /** Whether a server that was met may stay, or one that was not is to be dialed. */
+  /** Whether connections to this server may be kept or opened. */
   mayStay(id: ServerId): boolean {
     if (this.#retired.has(id)) return false;
     const said = this.#said.get(id);
     return said === undefined ? this.#addresses.has(id) : this.objectionTo(id, said) === undefined;
   }
 
-  /** Why a server of this cluster that says this of itself is not to be talked to. */
+  /** Checks whether a server of this cluster may connect. Returns a rejection reason, if any. */
   objectionTo(id: ServerId, said: Said): string | undefined {
     const isExpected = this.#isNewcomer || this.#isFurther(said);
     if (!this.#addresses.has(id) && (!isExpected || this.#isCrowdedFor(id))) {
@@ -115,10 +115,10 @@ export class KnownServers {
     return this.objectionToStore(id, said.storeId);
   }
 
-  /** Why the store behind a known id is not the one that it had. */
+  /** Checks that a server still has its known store id. Returns a rejection reason, if any. */
   objectionToStore(id: ServerId, storeId: string): string | undefined {
     const known = this.#stores.get(id);
-    // Before a newcomer has the log it cannot tell who is right.
+    // A joining server has no log yet, so it cannot know which store id is right.
     if (this.#isNewcomer || known === undefined || known === storeId) return undefined;
     const server = quoted(id);
     return (
@@ -129,7 +129,7 @@ export class KnownServers {
     );
   }
 
-  /** Whether it is met for the first time: from now on it is known by this store. */
+  /** Records a successful handshake. Returns true if the peer's store id was not known before. */
   remember(id: ServerId, said: Said): boolean {
     this.#said.set(id, said);
     this.featureLevels.set(id, said.featureLevel);
@@ -138,7 +138,7 @@ export class KnownServers {
     return true;
   }
 
-  /** Whoever answers does not say where it is: that is known already, or it was not dialed. */
+  /** Combines a reply, which carries no address, with what the peer's last hello stated. */
   answered(id: ServerId, answer: Pick<Said, 'storeId' | 'featureLevel'>): Said {
     const { storeId, featureLevel } = answer;
     const { address = '', configurationIndex = 0 } = this.#said.get(id) ?? {};

@@ -1,13 +1,11 @@
-/**
- * A forward stream inside one process: the same promises as over a socket, without one.
- */
+/** An in-process forward stream with the same guarantees as one over TCP. */
 import type { Subject } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
 import type { MemoryPost } from './memoryPost.js';
 import { answers, PendingAnswers, requestsMaxDefault, type TakeAnswer } from './pendingAnswers.js';
 import type { Forwarded, ForwardRequest, ForwardStream } from './transport.js';
 
-/** One end of a stream: closing it ends the stream. */
+/** The transport at one end of a stream. Closing it closes the stream. */
 export interface StreamEnd {
   readonly serverId: ServerId;
   readonly isOpen: boolean;
@@ -23,11 +21,11 @@ export class MemoryForwardStream implements ForwardStream {
   readonly #to: StreamEnd | undefined;
   readonly #term: number;
   readonly #pending = new PendingAnswers();
-  /** Who wants to know that nobody waits any more, by request. */
+  /** By request id, the callback to run if the stream closes before the response. */
   readonly #whenGone = new Map<number, () => void>();
   #isOpen: boolean;
 
-  /** A stream without a `to` never opens. */
+  /** If `to` is undefined, the stream is closed from the start. */
   constructor(post: MemoryPost, from: StreamEnd, to: StreamEnd | undefined, term: number) {
     this.#post = post;
     this.#from = from;

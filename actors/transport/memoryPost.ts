@@ -1,18 +1,16 @@
-/**
- * What is under way on a memory network: one queue for all its links, emptied once a turn.
- */
+/** The delivery queue of a memory network: shared by all links, and drained once per tick. */
 import type { Message } from '../../machines/messages.js';
 import type { Clock } from '../time/clock.js';
 
-/** Whoever messages are delivered to. */
+/** The destination of a message. */
 export interface Receiver {
   receive(message: Message): void;
 }
 
-/** Delivers in the order of sending, never inside the call that sends. */
+/** Delivers messages and runs tasks in order, always asynchronously. */
 export class MemoryPost {
   readonly #defer: Clock['defer'];
-  /** Two lists side by side spare an object for each message. */
+  /** Parallel arrays avoid allocating an object per message. */
   #receivers: Receiver[] = [];
   #messages: Message[] = [];
   #errands: (() => void)[] = [];
@@ -22,7 +20,7 @@ export class MemoryPost {
     this.#defer = defer;
   }
 
-  /** Delivers `message` in a turn to come, after all that was sent before it. */
+  /** Delivers `message` in a later tick, after all earlier messages. */
   send(to: Receiver, message: Message): void {
     this.#receivers.push(to);
     this.#messages.push(message);
@@ -30,8 +28,7 @@ export class MemoryPost {
   }
 
   /**
-   * Calls `errand` in a turn to come, after all that it was given before, and after the messages of
-   * this turn.
+   * Runs `task` in a later tick, after earlier tasks and after the messages queued in this tick.
    */
   run(errand: () => void): void {
     this.#errands.push(errand);

@@ -30,7 +30,7 @@ describe('memoryTransport, as a transport', () => {
   transportContract(makePair, { describe, it });
 });
 
-/** A network whose turns are run by hand. */
+/** Returns a network whose ticks the test runs manually. */
 function steppedNetwork() {
   let due: (() => void)[] = [];
   const network = memoryNetwork({ defer: (run) => due.push(run) });
@@ -51,7 +51,7 @@ function steppedNetwork() {
 }
 
 describe('memoryNetwork', () => {
-  it('passes the message itself, and shares one turn among all that was sent in one', () => {
+  it('passes messages by reference, and delivers those of one tick together', () => {
     const { turn, open } = steppedNetwork();
     const [a, b, c] = [open('a'), open('b'), open('c')];
     turn();
@@ -64,7 +64,7 @@ describe('memoryNetwork', () => {
     expect(c.arrived.map(({ term }) => term)).toEqual([1, 2]);
   });
 
-  it('loses what is sent over a cut link, in that direction only, until it is healed', () => {
+  it('drops messages over a cut link, in that direction only, until it is healed', () => {
     const { network, turn, open } = steppedNetwork();
     const [a, b] = [open('a'), open('b')];
     network.cut('a', 'b');
@@ -78,7 +78,7 @@ describe('memoryNetwork', () => {
     expect(b.arrived.map(({ term }) => term)).toEqual([3]);
   });
 
-  it('ends the forward streams over a link that is cut, and opens none', () => {
+  it('closes the forward streams over a cut link, and opens no new ones', () => {
     const { network, turn, open } = steppedNetwork();
     const [a, b] = [open('a'), open('b')];
     b.forwarded$.subscribe(() => {});
@@ -94,7 +94,7 @@ describe('memoryNetwork', () => {
     expect(answers).toEqual(['unknown', 'notDone', 'notDone']);
   });
 
-  it('reaches a server that was closed and opened anew', () => {
+  it('reaches a server that was closed and reopened', () => {
     const { turn, open } = steppedNetwork();
     const a = open('a');
     const before = open('b');
@@ -109,7 +109,7 @@ describe('memoryNetwork', () => {
     expect(after.arrived.map(({ term }) => term)).toEqual([3]);
   });
 
-  it('has one place for each id', () => {
+  it('allows one open transport per id', () => {
     const { network, turn, open } = steppedNetwork();
     open('a');
     let error: Error | undefined;
@@ -120,7 +120,7 @@ describe('memoryNetwork', () => {
     expect(error?.message).toMatch(/server a.*close the transport/);
   });
 
-  it('answers overloaded to a request above what one stream may have waiting', () => {
+  it('responds with overloaded when a stream has too many pending requests', () => {
     const { turn, open } = steppedNetwork();
     const [a, b] = [open('a'), open('b')];
     b.forwarded$.subscribe(() => {});

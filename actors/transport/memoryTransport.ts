@@ -1,10 +1,9 @@
 /**
- * A network inside one process: for clusters that live in one program, for tests, and for measuring
- * what everything but the network costs.
+ * An in-process network: for clusters inside one program, for tests, and for benchmarks that
+ * exclude network costs.
  *
- * Messages pass by reference, never inside the call that sends them, and in order on each link; all
- * that is sent in one turn shares one `defer`; a message sent to several servers is one object.
- * Servers shake hands as they would over sockets, and a link can be cut.
+ * Messages are passed by reference, asynchronously, and in order on each link. All messages sent in
+ * one tick share one `defer`. Servers perform the same handshake as over TCP, and links can be cut.
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
@@ -25,22 +24,19 @@ import type {
   TransportOptions,
 } from './transport.js';
 
-/** What the transports of one process have in common. */
+/** An in-process network that connects several transports. */
 export interface MemoryNetwork {
-  /**
-   * Another transport on this network, to be opened by `serverId`; one at a time may be open under
-   * an id.
-   */
+  /** Creates a transport for `serverId`. Only one transport per id can be open at a time. */
   transport(serverId: ServerId): Transport;
-  /** From now on nothing gets from `from` to `to`. Forward streams between the two end. */
+  /**
+   * Drops all further messages from `from` to `to`, and closes the forward streams between them.
+   */
   cut(from: ServerId, to: ServerId): void;
-  /** Takes back a cut. */
+  /** Undoes `cut`. */
   heal(from: ServerId, to: ServerId): void;
 }
 
-/**
- * A network without servers. `defer` runs what it is given once, after the current call has ended.
- */
+/** Creates an empty network. `defer` must run its callback once, after the current call returns. */
 export function memoryNetwork(options: { defer: Clock['defer'] }): MemoryNetwork {
   const network = new Network(options.defer);
   return {
@@ -50,7 +46,7 @@ export function memoryNetwork(options: { defer: Clock['defer'] }): MemoryNetwork
   };
 }
 
-/** Who is open on the network, and which links are cut. */
+/** The open transports and the cut links. */
 class Network {
   readonly post: MemoryPost;
   readonly open = new Map<ServerId, MemoryTransport>();
@@ -79,7 +75,7 @@ function linkName(from: ServerId, to: ServerId): string {
   return JSON.stringify([from, to]);
 }
 
-/** What a handshake with another transport came to. */
+/** The result of a handshake with another transport. */
 interface Link {
   readonly to: MemoryTransport;
   readonly isAccepted: boolean;
@@ -89,13 +85,13 @@ class MemoryTransport implements Transport {
   readonly messages$ = new Subject<Message>();
   readonly notices$ = new Subject<TransportNotice>();
   readonly forwarded$ = new Subject<Forwarded>();
-  /** Clients inside the process are handed the server itself: none come this way. */
+  /** Never emits: in-process clients call the server directly. */
   readonly clients$ = new Subject<Forwarded>();
   readonly serverId: ServerId;
   readonly #network: Network;
   readonly #links = new Map<ServerId, Link>();
   readonly #streams = new Set<MemoryForwardStream>();
-  /** Those that had to go: what they sent before is not taken any more. */
+  /** Disconnected peers, whose in-flight messages are dropped. */
   readonly #gone = new Set<ServerId>();
   #handshake: Handshake | undefined;
 
@@ -111,8 +107,8 @@ class MemoryTransport implements Transport {
   open(options: TransportOptions, done: (error: Error | undefined) => void): void {
     const { post, open } = this.#network;
     if (options.serverId !== this.serverId || open.has(this.serverId)) {
-      const what = `the memory network has no free place for server ${options.serverId}`;
-      return post.run(() => done(new Error(`${what}: close the transport that has it first`)));
+      const what = `the memory network cannot open server ${options.serverId}`;
+      return post.run(() => done(new Error(`${what}: close the transport that has its id first`)));
     }
     this.#handshake = new Handshake(options, (notice) => this.#notice(notice));
     open.set(this.serverId, this);
@@ -120,7 +116,7 @@ class MemoryTransport implements Transport {
   }
 
   send(to: ServerId, group: number, message: Message): void {
-    if (group !== 0) return this.#refuse(to, `nothing but group 0 is carried, not group ${group}`);
+    if (group !== 0) return this.#refuse(to, `only group 0 is supported, not group ${group}`);
     const receiver = this.#receiver(to);
     if (receiver !== undefined) this.#network.post.send(receiver, message);
   }
@@ -167,13 +163,13 @@ class MemoryTransport implements Transport {
     this.#network.post.run(done);
   }
 
-  /** Takes a message that has arrived. */
+  /** Emits a delivered message. */
   receive(message: Message): void {
     const isGone = this.#gone.size > 0 && this.#gone.has(message.from);
     if (this.isOpen && !isGone) this.messages$.next(message);
   }
 
-  /** From here until it is forgotten, closing this transport ends `stream`. */
+  /** Registers `stream`, so that closing this transport closes it too. */
   keep(stream: MemoryForwardStream): void {
     this.#streams.add(stream);
   }
@@ -187,7 +183,7 @@ class MemoryTransport implements Transport {
       if (stream.isBetween(this.serverId, serverId)) stream.close();
   }
 
-  /** Who is reached as `to` now: nobody before both sides have agreed to talk. */
+  /** Returns the transport for `to`, shaking hands if necessary; undefined if it is unreachable. */
   #receiver(to: ServerId): MemoryTransport | undefined {
     if (!this.isOpen || this.#network.isCut(this.serverId, to)) return undefined;
     let link = this.#links.get(to);
@@ -217,7 +213,7 @@ class MemoryTransport implements Transport {
     return reply;
   }
 
-  /** All that there is between the two ends; whoever speaks again has to shake hands again. */
+  /** Drops the links and streams with `peer`. Further traffic needs a new handshake. */
   #part(other: MemoryTransport): void {
     this.#gone.add(other.serverId);
     this.#links.delete(other.serverId);
@@ -225,7 +221,7 @@ class MemoryTransport implements Transport {
     this.endStreamsWith(other.serverId);
   }
 
-  /** What stood between the two may do so no more. */
+  /** Forgets rejected handshakes, since the new membership may allow them. */
   #forgetRefusals(other: MemoryTransport): void {
     if (this.#links.get(other.serverId)?.isAccepted === false) this.#links.delete(other.serverId);
     if (other.#links.get(this.serverId)?.isAccepted === false) other.#links.delete(this.serverId);

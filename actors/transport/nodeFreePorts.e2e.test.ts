@@ -14,7 +14,7 @@ function listening(port: number): Promise<Server> {
   });
 }
 
-/** What another process would find out when it claims a port. */
+/** Whether another process would find the port reserved. */
 function isClaimed(port: number): Promise<boolean> {
   const socket = createSocket('udp4');
   return new Promise((resolve) => {
@@ -24,13 +24,13 @@ function isClaimed(port: number): Promise<boolean> {
 }
 
 describe('free ports', () => {
-  it('are different ones, on which anybody can listen', async () => {
+  it('are distinct and can be listened on', async () => {
     const ports = await freePorts(20);
     expect(new Set(ports).size).toBe(20);
     await Promise.all(ports.map(listening));
   });
 
-  it('are claimed until the process ends, and are not those of outgoing connections', async () => {
+  it('stay reserved, and are below the ephemeral range', async () => {
     const ports = await freePorts(5);
     for (const port of ports) {
       expect(await isClaimed(port)).toBe(true);
@@ -38,20 +38,20 @@ describe('free ports', () => {
     }
   });
 
-  it('are claimed by one only, of those who are after the same', async () => {
+  it('are not handed out twice', async () => {
     vi.spyOn(Math, 'random').mockReturnValueOnce(0.5).mockReturnValueOnce(0.5);
     const [one, other] = [await freeBasePort([0]), await freeBasePort([0])];
     expect(other).not.toBe(one);
   });
 
-  it('are none on which somebody listens', async () => {
+  it('exclude a port that is in use', async () => {
     const { port: taken } = (await listening(0)).address() as { port: number };
     vi.spyOn(Math, 'random').mockReturnValueOnce((taken + 0.5 - 10_000) / 22_000);
     expect(await freeBasePort([0])).not.toBe(taken);
     expect(await isClaimed(taken)).toBe(false);
   });
 
-  it('may be wanted in a certain distance from each other', async () => {
+  it('can be reserved at given offsets from a base', async () => {
     const base = await freeBasePort([0, 1, 100]);
     expect(await Promise.all([base, base + 1, base + 100].map(isClaimed))).toEqual([
       true,

@@ -1,26 +1,26 @@
 /**
- * Ports for tests of sockets and of processes. Who asks for some keeps them until its process ends,
- * also while nobody listens there, so that files of tests can run at the same time.
+ * Allocates ports for socket and process tests. A port stays reserved until the process exits, even
+ * while nothing listens on it, so test files can run in parallel.
  */
 import { createSocket, type Socket } from 'node:dgram';
 import { createServer } from 'node:net';
 
 const host = '127.0.0.1';
 
-/** Below those that systems give to outgoing connections (from 32,768 on, or higher). */
+/** Below the ephemeral port range, which starts at 32,768 or higher. */
 const range = { first: 10_000, count: 22_000 } as const;
 
-/** So many that are taken are passed over; then something else is wrong. */
+/** Number of random ports to try before giving up. */
 const attemptsMax = 1_000;
 
-/** `count` different ports of 127.0.0.1 that nobody listens on. */
+/** Reserves `count` distinct free ports on 127.0.0.1. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) ports.push(await freeBasePort([0]));
   return ports;
 }
 
-/** A port that is free, as are those that lie these `offsets` above it. */
+/** Reserves the ports at `offsets` from a random base port, and returns the base. */
 export async function freeBasePort(offsets: readonly number[]): Promise<number> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const base = range.first + Math.floor(Math.random() * range.count);
@@ -32,8 +32,8 @@ export async function freeBasePort(offsets: readonly number[]): Promise<number> 
 }
 
 /**
- * The sign of a claim is a UDP socket of the same number: only one process can have it, it is in
- * nobody's way, and it ends with its process.
+ * Reserves a TCP port by binding the UDP port with the same number: that is exclusive across
+ * processes, does not block TCP, and is released when the process exits.
  */
 function claim(port: number): Promise<Socket | undefined> {
   return new Promise((resolve) => {

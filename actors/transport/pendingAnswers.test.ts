@@ -5,8 +5,8 @@ import type { ForwardAnswer } from './transport.js';
 const notDone: ForwardAnswer = { type: 'notDone', reason: 'no' };
 const unknown: ForwardAnswer = { type: 'unknown', reason: 'lost' };
 
-describe('PendingAnswers', () => {
-  it('settles each request once, and knows those that do not wait', () => {
+describe('PendingRequests', () => {
+  it('settles each request once, and rejects unknown ids', () => {
     const pending = new PendingAnswers();
     const taken: ForwardAnswer[] = [];
     const id = pending.add((answer) => taken.push(answer));
@@ -17,7 +17,7 @@ describe('PendingAnswers', () => {
     expect(taken).toEqual([notDone]);
   });
 
-  it('settles all that wait, in order, and not those that are added meanwhile', () => {
+  it('settles all pending requests in order, except those added meanwhile', () => {
     const pending = new PendingAnswers();
     const taken: string[] = [];
     pending.add(() => {

@@ -1,48 +1,42 @@
-/**
- * The requests of one stream that wait for their answers: each is answered exactly once,
- * whatever happens.
- */
+/** Tracks the pending requests of one stream, so that each gets exactly one response. */
 import { Numbered } from '../pending/numbered.js';
 import type { ForwardAnswer } from './transport.js';
 
-/**
- * How many requests of one stream may wait for their answers; more are answered *not done* at once.
- */
+/** Default limit on the pending requests of a stream. Further requests get *not done* at once. */
 export const requestsMaxDefault = 65_536;
 
-/** The answers that a stream gives by itself. */
+/** Responses that the transport generates itself. */
 export const answers = {
   /** The request was never sent. */
   notConnected: { type: 'notDone', reason: 'no connection' },
-  /** The request was not sent, since too much waits already. */
+  /** The request was not processed because too many are pending. */
   overloaded: { type: 'notDone', reason: 'overloaded' },
-  /** The request arrived where nobody takes any. */
+  /** The request arrived at a server without a request handler. */
   nobodyListens: { type: 'notDone', reason: 'that server takes no requests' },
-  /** The request was sent, and nobody knows what became of it. */
+  /** The request was sent, and its outcome is unknown. */
   streamEnded: { type: 'unknown', reason: 'the connection ended before the answer' },
 } as const satisfies Record<string, ForwardAnswer>;
 
-/** Whoever asked. */
+/** Receives the response to a request. */
 export type TakeAnswer = (answer: ForwardAnswer) => void;
 
-/** Requests by number, and who waits for their answers. */
+/** The callbacks of pending requests, by request id. */
 export class PendingAnswers {
   readonly #pending = new Numbered<TakeAnswer>();
   #lastId = 0;
 
-  /** How many wait. */
   get size(): number {
     return this.#pending.size;
   }
 
-  /** Numbers a request, from 1. */
+  /** Registers a callback and returns its request id. Ids start at 1. */
   add(take: TakeAnswer): number {
     const id = ++this.#lastId;
     this.#pending.set(id, take);
     return id;
   }
 
-  /** Hands on the answer to request `id`. False if none waits under that id. */
+  /** Delivers the response to request `id`. Returns false if that request is not pending. */
   settle(id: number, answer: ForwardAnswer): boolean {
     const take = this.#pending.take(id);
     if (take === undefined) return false;
@@ -50,7 +44,7 @@ export class PendingAnswers {
     return true;
   }
 
-  /** Gives all that wait the same answer, in the order of their requests. */
+  /** Delivers the same response to all pending requests, oldest first. */
   settleAll(answer: ForwardAnswer): void {
     for (const take of this.#pending.takeAll()) take(answer);
   }

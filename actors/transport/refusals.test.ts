@@ -6,8 +6,8 @@ function saying() {
   return { said, refusals: new Refusals((other, reason) => said.push(`${other}: ${reason}`)) };
 }
 
-describe('Refusals', () => {
-  it('says the same of the same server once, until it is forgotten', () => {
+describe('PeerErrorReporter', () => {
+  it('reports a reason once per peer, until the peer is forgotten', () => {
     const { said, refusals } = saying();
     for (let time = 0; time < 3; time++)
       for (const reason of ['refused', 'timed out']) refusals.add('b', reason);
@@ -17,20 +17,20 @@ describe('Refusals', () => {
     expect(said).toEqual(['b: refused', 'b: timed out', 'c: refused', 'b: refused']);
   });
 
-  it('says once what both sides say of each other', () => {
+  it('reports a reason once if both sides give it', () => {
     const { said, refusals } = saying();
     for (const reason of ['two clusters', 'it refuses us: two clusters', 'it refuses us: busy'])
       refusals.add('b', reason);
     expect(said).toEqual(['b: two clusters', 'b: it refuses us: busy']);
   });
 
-  it('lets nobody fill a log', () => {
+  it('limits the number of reasons per peer', () => {
     const { said, refusals } = saying();
     for (let i = 0; i < 1_000; i++) refusals.add('b', `reason ${i}`);
     expect(said).toHaveLength(8);
   });
 
-  it('keeps account of the latest 256', () => {
+  it('tracks the latest 256 peers', () => {
     const { said, refusals } = saying();
     for (let i = 0; i < 257; i++) refusals.add(`server ${i}`, 'refused');
     for (const i of [256, 2, 0]) refusals.add(`server ${i}`, 'refused');

@@ -1,15 +1,15 @@
 /**
- * Complaints about others, said once: a server that cannot be reached is tried again every second,
- * and whoever reads the log wants to know when that began, not how often it was tried.
+ * Deduplicates connection errors. An unreachable server is redialed every second, but the operator
+ * needs to see each problem only once.
  */
 
-/** Begins what another server has said, where that is repeated. */
+/** Prefix for a rejection reason that is quoted from the peer. */
 export const refusesUs = 'it refuses us: ';
 
 const reasonsMax = 8;
 const othersMax = 256;
 
-/** Says each thing about each server once. */
+/** Reports each distinct error once per peer. */
 export class Refusals {
   readonly #say: (other: string, reason: string) => void;
   readonly #said = new Map<string, Set<string>>();
@@ -19,9 +19,9 @@ export class Refusals {
   }
 
   /**
-   * Says `reason`, unless it was said about `other` since that was last forgotten. At most 8
-   * reasons about each of the latest 256 others are kept; a further reason is not said at all, so
-   * that nobody can fill a log. What both sides say of each other is said once.
+   * Reports `reason` unless it was already reported for `peer` since the last `forget`. To prevent
+   * log flooding, reports at most 8 reasons per peer; the latest 256 peers are tracked. A reason
+   * quoted from the peer counts as equal to the same local reason.
    */
   add(other: string, reason: string): void {
     const reasons = this.#said.get(other) ?? new Set();
@@ -32,7 +32,7 @@ export class Refusals {
     this.#say(other, reason);
   }
 
-  /** All is well with `other`: from now on everything is worth saying again. */
+  /** Clears the history of a peer that works again, so that its next error is reported. */
   forget(other: string): void {
     this.#said.delete(other);
   }

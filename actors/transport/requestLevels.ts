@@ -1,27 +1,27 @@
 /**
- * Which requests earlier releases do not know. Their servers would end the connection on one, with
- * all else that is on it: they are never sent any.
+ * The feature level that each request kind requires. An older server would close the connection on
+ * an unknown kind, failing all other requests on it, so such requests are never sent.
  */
 import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
 import { newerCommandLevel } from './handshake.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
-/** From which feature level on a server knows a kind of request; without one, all do. */
+/** Minimum feature level by request kind. All releases support the kinds that are not listed. */
 const levels: Partial<Record<string, number>> = {
   newerCommand: newerCommandLevel,
   members: membersLevel,
   changeMembers: membersLevel,
 } satisfies Partial<Record<ForwardRequest['kind'], number>>;
 
-/** The level that a server must have announced to get this; 0: it is never too old. */
+/** Returns the feature level that a server needs for this request kind; 0 if all support it. */
 export function levelOf(kind: string): number {
   return levels[kind] ?? 0;
 }
 
 /**
- * Why a command goes nowhere: a server that would get it runs a release that does not know it. That
- * server would refuse it, too, but by ending the connection with all else that is on it.
+ * Returns an error response if a server that would receive a request of this kind runs a release
+ * that does not support it.
  */
 export function tooNewAmong(
   featureLevels: ReadonlyMap<ServerId, number> | undefined,
@@ -37,7 +37,7 @@ export function tooNewAmong(
   return undefined;
 }
 
-/** What is answered instead of sending it to `server`. */
+/** Returns the error message for a request that `server` is too old to support. */
 export function tooNewFor(server: string): string {
   return `${server} runs an older release, which does not know this command; upgrade it first`;
 }

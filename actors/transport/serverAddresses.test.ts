@@ -1,11 +1,11 @@
-/** Tests of where a client looks for its cluster. */
+/** Tests of the order in which a client dials addresses. */
 import { describe, expect, it } from 'vitest';
 import { nameOf, ServerAddresses } from './serverAddresses.js';
 
 const at = (name: string) => ({ host: name, port: 1 });
 const all = (names: string) => names.split('').map(at);
 
-/** Dials so often, and nobody answers. */
+/** Dials `count` times without success, and returns the hosts in order. */
 function dials(addresses: ServerAddresses, count: number): string {
   const dialed = Array.from({ length: count }, () => {
     const address = addresses.next();
@@ -16,13 +16,13 @@ function dials(addresses: ServerAddresses, count: number): string {
 }
 
 describe('a client', () => {
-  it('goes through what it was given, from any of them on', () => {
+  it('cycles through its seeds from a random start', () => {
     expect(dials(new ServerAddresses(all('abc'), 0), 7)).toBe('abcabca');
     expect(dials(new ServerAddresses(all('abc'), 0.5), 4)).toBe('bcab');
     expect(new ServerAddresses(all('a'), 0).isSingle).toBe(true);
   });
 
-  it('goes elsewhere when the server that has answered is lost', () => {
+  it('moves to the next server after losing the current one', () => {
     const addresses = new ServerAddresses(all('abc'), 0);
     for (const next of 'abca') {
       const address = addresses.next();
@@ -31,7 +31,7 @@ describe('a client', () => {
     }
   });
 
-  it('looks first where the cluster is now, if it knows its servers by the same addresses', () => {
+  it('prefers advertised addresses that include the one it dialed', () => {
     const addresses = new ServerAddresses(all('abc'), 0);
     const first = addresses.next();
     addresses.answered(first);
@@ -41,7 +41,7 @@ describe('a client', () => {
     expect(dials(addresses, 8)).toBe('debcadeb');
   });
 
-  it('keeps to what a server tells it that is leaving the cluster', () => {
+  it('keeps trusting the advertised addresses of a server that is leaving', () => {
     const addresses = new ServerAddresses(all('ab'), 0);
     const first = addresses.next();
     addresses.answered(first);
@@ -52,14 +52,14 @@ describe('a client', () => {
     expect(dials(addresses, 7)).toBe('cdbcdab');
   });
 
-  it('looks first where it was told to, if the cluster has addresses of its own', () => {
+  it('prefers its seeds if the cluster advertises other addresses', () => {
     const addresses = new ServerAddresses(all('ab'), 0);
     const first = addresses.next();
     addresses.answered(first);
     addresses.told(all('xy'), first);
     addresses.lost(first);
     expect(addresses.isGuess(at('x'))).toBe(true);
-    // What was a guess, and wrong, is not made again.
+    // An unverified address that failed is not dialed again.
     expect(dials(addresses, 8)).toBe('bxyababa');
     expect(addresses.isSingle).toBe(false);
   });

@@ -1,22 +1,21 @@
 /**
- * Where a client finds its cluster: at the addresses that it was given, and at those that servers
- * have told it since, while members come and go.
+ * Chooses the server that a client dials next, from its seed addresses and from the member
+ * addresses that servers advertise.
  *
- * A server knows the others by the addresses that they have among themselves. If the one that has
- * told them is at such an address for the client as well, they are the client's, too, and count
- * more than what it was given: that may name servers that are gone for good. If not, there is a
- * proxy or a mapping of ports between them. What was given is tried first then, and what was told
- * is a guess, made once.
+ * Servers advertise the addresses that they use among themselves. If the advertising server's own
+ * address is the one that the client dialed, the list is verified and takes priority over the
+ * seeds, which may be outdated. Otherwise a proxy or port mapping lies in between: the seeds come
+ * first, and each advertised address is dropped after one failure.
  */
 import type { Address } from './address.js';
 
 export class ServerAddresses {
   readonly #given: readonly Address[];
-  /** From 0 to below 1: not all clients begin with the same server. */
+  /** A random number in [0, 1) that spreads clients over the servers. */
   readonly #chance: number;
   #told: readonly Address[] = [];
   #isToldWell = false;
-  /** What was dialed since a server last answered. */
+  /** Addresses dialed since the last response from a server. */
   readonly #tried = new Set<string>();
   readonly #dialed = new Map<string, number>();
   #turn = 0;
@@ -26,12 +25,12 @@ export class ServerAddresses {
     this.#chance = chance;
   }
 
-  /** Whether there is none besides the one at hand. */
+  /** Whether only one address is known. */
   get isSingle(): boolean {
     return this.#inOrder().flat().length === 1;
   }
 
-  /** The one to dial now: each once before any is dialed again. */
+  /** Returns the next address to dial. Every address is tried before any is repeated. */
   next(): Address {
     let address = this.#untried();
     if (address === undefined) {
@@ -43,25 +42,25 @@ export class ServerAddresses {
     return address;
   }
 
-  /** Whether nobody has ever said that the client can reach anything there. */
+  /** Whether the address is only advertised, with no evidence that the client can reach it. */
   isGuess(address: Address): boolean {
     return !this.#isToldWell && !isIn(this.#given, address);
   }
 
-  /** A server answers there. */
+  /** Records that a server responded at `address`. */
   answered(address: Address): void {
     this.#tried.clear();
     this.#tried.add(nameOf(address));
   }
 
-  /** No server has answered there, or does any more. */
+  /** Records that the connection to `address` failed or ended. */
   lost(address: Address): void {
     if (this.isGuess(address)) this.#told = without(this.#told, [address]);
   }
 
-  /** The server at `from` says that its cluster is there. */
+  /** Stores the member addresses that the server at `from` advertised. */
   told(addresses: readonly Address[], from: Address): void {
-    // A server that is leaving stands only in what it told before.
+    // A leaving server no longer lists itself, but appeared in the previous list.
     const wasToldWell = this.#isToldWell && isIn(this.#told, from);
     this.#isToldWell = wasToldWell || isIn(addresses, from);
     this.#told = rotated(addresses, this.#chance);

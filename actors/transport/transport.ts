@@ -1,73 +1,102 @@
 /**
- * The network, as a port: messages go out, messages come in, and nothing is promised about either.
- * A message may be lost, delayed, doubled or overtaken; it is never altered, and never comes from
- * anyone but its `from`.
+ * The transport: carries Raft messages between servers, and requests from clients and followers.
+ *
+ * This file defines the port. Raft messages are best effort: they may be lost, delayed, duplicated
+ * or reordered, but are never altered or misattributed. Requests travel on separate ordered
+ * streams. Each is sent at most once and gets exactly one response, which is *not done* if the
+ * request certainly had no effect, and *unknown* if the connection ended after it was sent.
+ *
+ * Parts:
+ * - `handshake.ts`, `handshakeFormat.ts`, `knownServers.ts`, `peerIdentity.ts`: version
+ *   negotiation, authentication and admission. Shared by both implementations below.
+ * - `memoryTransport.ts`: an in-process network.
+ * - `tcp/nodeTcpTransport.ts`: TCP with optional mutual TLS (`tcp/nodeTls.ts`). Each server dials
+ *   one outgoing link per peer (`nodeTcpLink.ts`) and accepts the links of the others
+ *   (`nodeTcpListener.ts`). Links reconnect with exponential backoff and jitter.
+ * - `tcp/nodeTcpConnection.ts`: framing and write coalescing. Long messages are fragmented, so that
+ *   votes and heartbeats can overtake them.
+ * - `forwardFormat.ts`, `tcp/nodeTcpForwardStream.ts`, `tcp/nodeTcpForwardSource.ts`: the encoding,
+ *   the sending end and the receiving end of request streams, with backpressure.
+ * - `tcp/nodeTcpClient.ts`: the native client, which discovers members and fails over.
+ * - `../wire/`: the encoding of frames and Raft messages; see docs/wire.md.
+ *
+ * Invariants:
+ * - Nothing is delivered before the handshake has succeeded.
+ * - A peer from another cluster or bootstrap is rejected. So is a known server with a new store id,
+ *   because it has forgotten its votes and could elect a second leader.
+ * - `send` never blocks or throws. Queues are bounded: on overflow, messages are dropped and
+ *   requests get *not done*.
+ * - The transport never retries. Raft resends messages, and client sessions resend requests.
+ *
+ * Limits: a transport serves one Raft group. Without TLS, peers are trusted to be who they claim,
+ * so plain TCP is restricted to loopback unless explicitly allowed. A TCP message has at most 16
+ * MiB by default.
  */
 import type { Observable } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 
-/** Who opens a transport, and whom it may reach. */
+/** The identity of the server that opens a transport, and its initial peers. */
 export interface TransportOptions {
-  /** A server that says another one is refused. */
+  /** Peers with a different cluster id are rejected. */
   readonly clusterId: string;
-  /** The own name. */
+  /** This server's id. */
   readonly serverId: ServerId;
-  /** The name of the own store, which the others learn with the first word. */
+  /** The id of this server's store, which peers learn in the handshake. */
   readonly storeId: string;
-  /** With whom it was founded, if known: a server that says another founding is refused. */
+  /** Bootstrap fingerprint (the initial members), if known. Peers with another one are rejected. */
   readonly founding?: string | undefined;
-  /** Addresses by server id, the own one among them, in whatever form this transport takes. */
+  /** Addresses by server id, including this server's, in the format of the transport. */
   readonly servers: Readonly<Record<ServerId, string>>;
-  /** The store ids under which the others were met before: another one is refused. */
+  /** The store ids that peers presented before. A peer with a different store id is rejected. */
   readonly knownStores: Readonly<Record<ServerId, string>>;
-  /** What time it has, ms since 1970: it says so to the others. */
+  /** Returns this server's time in ms since 1970, which is sent in the handshake. */
   readonly wallMs?: (() => number) | undefined;
   /**
-   * Whether it belongs to no configuration yet, as a newcomer does until its leader has spoken: it
-   * lets in every server of its cluster, and answers where that says to be.
+   * Whether this is a joining server that has no configuration yet. It admits every server of its
+   * cluster, and replies at the address in that server's hello.
    */
   readonly isNewcomer?: boolean | undefined;
 }
 
-/** Whom a server talks to, as its log says once members have changed. */
+/** Membership: the peers of a server according to its log, once the members have changed. */
 export interface Reach {
-  /** Addresses by server id, the own one among them. */
+  /** Addresses by server id, including this server's. */
   readonly servers: Readonly<Record<ServerId, string>>;
-  /** Their store ids, as far as the log names them: another one is refused. */
+  /** The store ids that the log records. A peer with a different store id is rejected. */
   readonly stores: Readonly<Record<ServerId, string>>;
-  /** Who was removed for good: it is refused, and told so. */
+  /** Permanently removed servers. They are rejected, and informed of their removal. */
   readonly retired: readonly ServerId[];
-  /** A server that knows less is refused: it would misread the log. */
+  /** Minimum feature level. An older server is rejected, since it would misread the log. */
   readonly level: number;
-  /** As in {@link TransportOptions}. */
+  /** Bootstrap fingerprint, as in {@link TransportOptions}. */
   readonly founding: string;
-  /** At which index the log says so: a server whose log is further knows better. */
+  /** Log index of this configuration. A peer with a higher index is admitted even if unknown. */
   readonly index: number;
 }
 
-/** What a server says of itself that is not in reach yet. */
+/** A joining server (future learner), as it describes itself in the handshake. */
 export interface Newcomer {
   readonly storeId: string;
-  /** The highest set of features that its release knows. */
+  /** The highest feature level that its release supports. */
   readonly featureLevel: number;
 }
 
-/** Something that a person or a server should know of, and that is no message. */
+/** A transport event for the server or its operator. */
 export type TransportNotice =
-  /** A server was let in that was never met before: from now on it is known by that store. */
+  /** First handshake with a peer. The server should persist the peer's store id. */
   | { readonly type: 'metStore'; readonly serverId: ServerId; readonly storeId: string }
-  /** Somebody was refused, or refuses this server; `reason` is one line, and has the remedy. */
+  /** A connection was rejected or failed. `reason` is one line, and includes any remedy. */
   | { readonly type: 'refused'; readonly peer: string; readonly reason: string }
-  /** A server says what time it has, ms since 1970. */
+  /** A peer sent its wall time, in ms since 1970. */
   | { readonly type: 'toldTime'; readonly serverId: ServerId; readonly wallMs: number }
-  /** `peer` says that this server was removed from the cluster, for good. */
+  /** `peer` reports that this server was permanently removed from the cluster. */
   | { readonly type: 'removed'; readonly peer: ServerId };
 
 /**
- * What is asked of a leader: a command, a look, the beginning or end of a session, or to change the
- * members; or of any server, whether it leads or not: a *watch*, a query that is answered once
- * there is something new, and who the *members* are, as its own log says.
+ * A request to a server. Commands, queries, session requests and membership changes need the
+ * leader. Any server can serve a `watch` (a long-poll query) and `members` (the members according
+ * to its own log).
  */
 export interface ForwardRequest {
   readonly kind:
@@ -79,48 +108,46 @@ export interface ForwardRequest {
     | 'watch'
     | 'members'
     | 'changeMembers';
-  /** As in the entry that it becomes, an integer of up to 53 bits; 0 without a session. */
+  /** The session id for the log entry, an integer of up to 53 bits; 0 without a session. */
   readonly sessionId: number;
   /**
-   * As in the entry. Without a session 0, or a number by which another server knows its command
-   * again: that server needs no long result, since it applies the entry itself. Of *members* the
-   * index of the configuration that is known: the answer waits for another one (0: for none).
+   * The sequence number for the log entry. Without a session it is 0, or a tag by which the
+   * forwarding server recognizes its command when it applies the entry, and so needs no long
+   * result. For `members` it is the known configuration index: the response waits for a different
+   * one, unless this is 0.
    */
   readonly sequence: number;
-  /** As in the entry; 0 without a session. */
+  /** The session's lowest unacknowledged sequence number; 0 without a session. */
   readonly firstUnacknowledged: number;
-  /**
-   * Command or query, as the codec of the cluster writes it, or a change of members as JSON; means
-   * nothing to a transport.
-   */
+  /** The opaque payload: an encoded command or query, or a membership change as JSON. */
   readonly bytes: Uint8Array;
   /**
-   * Of a query: a longer answer is left out, since whoever asks can read its own state. A transport
-   * that does not carry it has all answers sent whole.
+   * For a query: a longer result is omitted, because the requester can compute it from its own
+   * state. If the transport does not carry this field, results are always sent in full.
    */
   readonly answerBytesMax?: number | undefined;
 }
 
-/** A request of another server or of a client, and how to answer it. */
+/** A request received from another server or a client, with the means to respond. */
 export interface Forwarded extends ForwardRequest {
-  /** Only the leader of this term may take it; undefined: whoever leads. */
+  /** Only the leader of this term may process the request. Undefined means any leader. */
   readonly term: number | undefined;
-  /** Answers whoever asked. The first answer counts; one that comes too late is not heard. */
+  /** Sends the response. Only the first call counts, and it is dropped if the requester is gone. */
   answer(answer: ForwardAnswer): void;
-  /** Calls `run`, once, if the connection has ended, or ends, before the answer. */
+  /** Calls `run` once if the connection has ended, or ends, before the response is sent. */
   whenGone(run: () => void): void;
   /**
-   * Calls `run` once whoever asked has room for an answer. What a query answers is not made before,
-   * so that nothing piles up for somebody who does not read. A transport without it has room.
+   * Backpressure: calls `run` when the requester can accept a response. Queries are evaluated only
+   * then, so results do not pile up for a client that does not read. If absent, there is no limit.
    */
   whenRoom?(run: () => void): void;
 }
 
-/** The answer to a request. A session is named by the index at which it was opened. */
+/** The response to a request. A new session's id is the index of the entry that opened it. */
 export type ForwardAnswer =
   /**
-   * It was carried out, at that index of the log, with the result in `bytes`. Where that is left
-   * out (`answerBytesMax`), any state that has applied the index may answer the query.
+   * The request was executed at log index `index`, with the result in `bytes`. If `isLeftOut`, the
+   * result exceeded `answerBytesMax`, and any server that has applied `index` can compute it.
    */
   | {
       readonly type: 'done';
@@ -128,95 +155,100 @@ export type ForwardAnswer =
       readonly bytes: Uint8Array;
       readonly isLeftOut?: boolean | undefined;
     }
-  /** The state machine threw, alike on every server; `message` may have any characters. */
+  /** The state machine threw, identically on every server. `message` is not sanitized. */
   | { readonly type: 'threw'; readonly message: string }
   /**
-   * `notDone`: it has no effect and never will. `unknown`: it may have one, now or later.
-   * `expired`: its session is gone, and whether the command was applied is not known.
+   * `notDone`: the request had no effect and never will. `unknown`: it may take effect, now or
+   * later. `expired`: its session is gone, and whether the command was applied is unknown.
    */
   | { readonly type: 'notDone' | 'unknown' | 'expired'; readonly reason: string };
 
 /**
- * An ordered stream of requests to one server. Requests are sent once, in order; when the stream
- * ends, those without an answer are answered *unknown*, and later ones *not done*.
+ * An ordered stream of requests to one server. Each request is sent at most once. When the stream
+ * ends, pending requests get *unknown*, and later ones get *not done*.
  */
 export interface ForwardStream {
   /**
-   * Sends a request; `answer` is called once, whatever happens, and never inside this call. *Not
-   * done* where it was not sent, or nobody there subscribes to `forwarded$`; *unknown* where it may
-   * have arrived, and its answer will not.
+   * Sends a request. `answer` is called exactly once, asynchronously: with *not done* if the
+   * request was not sent or the peer has no subscriber on `forwarded$`, and with *unknown* if it
+   * may have arrived but its response is lost.
    */
   request(request: ForwardRequest, answer: (answer: ForwardAnswer) => void): void;
-  /** Ends it. Idempotent. */
+  /** Closes the stream. Idempotent. */
   close(): void;
 }
 
 /**
- * One server's network. The streams are RxJS's, and are there before `open`; none ever ends with an
- * error, and what arrives while nobody subscribes is lost.
+ * One server's network interface. The observables exist before `open` and never error. Values that
+ * arrive while there is no subscriber are lost.
  *
- * Two servers that meet shake hands first: they say cluster, server and store, and whoever belongs
- * to another cluster, was founded with other servers, is unknown, or comes with another store than
- * the one it was met with is refused on both ends, with a notice: a server that has lost its store
- * must not vote. Known are `servers`, and once members have changed whom `reach` names.
+ * Connections start with a handshake of cluster, server and store ids. A peer is rejected, with a
+ * notice on both ends, if it is from another cluster or bootstrap, is unknown, or has a different
+ * store id than before: a server that lost its store must not vote. The known peers are `servers`,
+ * or those given to `reach` once the membership has changed.
  *
- * Whether a transport is one is what `transportContract` of `raftchart/testing` shows.
+ * Test an implementation with `transportContract` from `raftchart/testing`.
  */
 export interface Transport {
   /**
-   * Starts listening. Answers once, with an error where that cannot be (a taken port): one line
-   * that says what, where, and what to do.
+   * Starts listening. Calls back once. On failure, such as a port in use, the error has a one-line
+   * message with a remedy.
    */
   open(options: TransportOptions, done: (error: Error | undefined) => void): void;
-  /** Messages for this server, in the order of their arrival, never inside a call that sends. */
+  /** Incoming messages, in order of arrival. Never emits synchronously from `send`. */
   readonly messages$: Observable<Message>;
   /**
-   * Who is sending a long message, with each piece of it that arrives: a sign of life. For a piece
-   * of a request it is nobody (''). A transport without it hands on whole messages alone.
+   * Liveness signal: emits the sender for each received fragment of a long message, or '' for a
+   * fragment of a request. Absent if the transport does not report fragments.
    */
   readonly pieces$?: Observable<ServerId>;
-  /** Whose connection has ended, so that nothing more will come on it, and who has no other. */
+  /** Emits a peer whose incoming connection has ended and has not been replaced. */
   readonly endings$?: Observable<ServerId>;
-  /** What a person or the server should know of. */
+  /** Notices for the server and its operator. */
   readonly notices$: Observable<TransportNotice>;
   /**
-   * By server, the highest set of features that its release knows, as it said when it was met last.
-   * Undefined: all servers are of one release.
+   * The feature level of each peer, from its latest handshake. Undefined means that all servers run
+   * the same release.
    */
   readonly featureLevels?: ReadonlyMap<ServerId, number> | undefined;
-  /** Requests that other servers forward to this one, to be answered here. */
+  /** Requests that other servers forward to this one. */
   readonly forwarded$: Observable<Forwarded>;
   /**
-   * Requests of native clients, which may have to go on to the leader. A transport that lets none
-   * in has a stream in which nothing ever comes.
+   * Requests from native clients, which may need forwarding to the leader. Never emits if the
+   * transport does not accept clients.
    */
   readonly clients$: Observable<Forwarded>;
   /**
-   * Sends, or drops: before it is open and after it is closed, to a server that is unknown, gone or
-   * this very one, and whatever is for another group than 0 (more are to come). Never throws, never
-   * waits. What arrives is what was sent, but for `atMs`, which the receiver sets.
+   * Sends a message, best effort; never throws or blocks. The message is dropped if the transport
+   * is not open, or if `to` is unknown, unreachable or this server. It arrives unchanged, except
+   * that the receiver sets `atMs`.
+   *
+   * `group` is reserved and must be 0; a message with another value is dropped. Each Raft group has
+   * its own transport.
    */
   send(to: ServerId, group: number, message: Message): void;
-  /** Opens a stream of requests to another server, as the leader of `term`. */
+  /** Opens a request stream to the server `to`, which is expected to be the leader of `term`. */
   forward(to: ServerId, term: number): ForwardStream;
   /**
-   * From now on these servers are talked to, and nobody else: connections with others end, and they
-   * are refused, but for a server whose log is further, which knows better. Those that stay are not
-   * disturbed. Called when the log names other members, also with the same ones; at a start within
-   * the answer of `open`, before anybody has to be dialed. A transport without it goes on with the
-   * servers that it was opened with, and members can only be chosen from those.
+   * Sets the membership. Connections with other servers are closed and rejected, unless the peer
+   * has a newer configuration; connections with remaining members are untouched. Called whenever
+   * the log's configuration changes, possibly with the same members, and at startup from the
+   * callback of `open`, before any peer is dialed. Without this method, members can be chosen only
+   * from the servers that the transport was opened with.
    */
   reach?(reach: Reach): void;
   /**
-   * Shakes hands with a server that is to be added, at that address, and ends the connection.
-   * Answers once, with an error of one line where it is not there or is not to be talked to: it is
-   * another one, of another cluster, or has another store than it was met with.
+   * Handshake probe: connects to a server that is to be added, and disconnects again. Calls back
+   * once, with a one-line error if the server is unreachable, has another id, is from another
+   * cluster, or has a different store id than before.
    */
   meet?(
     serverId: ServerId,
     address: string,
     done: (error: Error | undefined, newcomer?: Newcomer) => void,
   ): void;
-  /** Ends all there is. Idempotent; each call is answered, and nothing arrives after that. */
+  /**
+   * Closes all connections. Idempotent; every call gets its callback, after which nothing arrives.
+   */
   close(done: () => void): void;
 }

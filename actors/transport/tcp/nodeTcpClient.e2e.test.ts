@@ -37,7 +37,7 @@ function ask(client: TcpClientPort, byte = 1): ForwardAnswer[] {
 function requests({ clients$ }: Transport, answer?: (request: Forwarded) => void): Forwarded[] {
   const arrived: Forwarded[] = [];
   clients$.subscribe((request) => {
-    // It asks by itself.
+    // The client sends these on its own.
     if (request.kind === 'members') return;
     arrived.push(request);
     answer?.(request);
@@ -48,7 +48,7 @@ function requests({ clients$ }: Transport, answer?: (request: Forwarded) => void
 const echo = (request: Forwarded) =>
   request.answer({ type: 'done', index: 1, bytes: request.bytes });
 
-/** Asks until it is told that it is done, as a session would; or until it is answered otherwise. */
+/** Retries a request, as a session would, until its response has the given type. */
 async function untilDone(client: TcpClientPort, type: ForwardAnswer['type'] = 'done') {
   let answers = ask(client);
   await eventually(() => {
@@ -58,7 +58,7 @@ async function untilDone(client: TcpClientPort, type: ForwardAnswer['type'] = 'd
 }
 
 describe('a client', () => {
-  it('has its requests answered, in any order, with all that they say', async () => {
+  it('delivers all request fields, and receives responses in any order', async () => {
     const pair = await pairOf();
     await openPair(pair);
     const arrived = requests(pair.a);
@@ -84,10 +84,10 @@ describe('a client', () => {
       '1',
       '0',
     ]);
-    expect(forwarded, 'none of them came as from a server').toBe(0);
+    expect(forwarded, 'no request was emitted as forwarded').toBe(0);
   });
 
-  it('goes to the next server when one is lost, and what was under way is unknown', async () => {
+  it('fails over when a server is lost, and reports in-flight requests as unknown', async () => {
     const pair = await pairOf();
     await openPair(pair);
     const arrived = { a: requests(pair.a), b: requests(pair.b) };
@@ -97,12 +97,12 @@ describe('a client', () => {
     const [first, second] = arrived.a.length === 1 ? (['a', 'b'] as const) : (['b', 'a'] as const);
     requests(pair[second], echo);
     await stopped(pair[first]);
-    await eventually(() => answers.length === 1, 'it is answered');
+    await eventually(() => answers.length === 1, 'the response arrives');
     expect(answers[0]!.type).toBe('unknown');
     await untilDone(client);
   });
 
-  it('answers not done what was never sent, says why, and tries again without haste', async () => {
+  it('reports unsent requests as not done, with the reason, and redials with backoff', async () => {
     const [dead] = await freePorts(1);
     let dialed = 0;
     const unwilling = await listening((socket) => {
@@ -115,7 +115,7 @@ describe('a client', () => {
     const beganMs = performance.now();
     for (let i = 0; i < 6; i++) {
       const answers = ask(client);
-      await eventually(() => answers.length > 0, 'it is answered');
+      await eventually(() => answers.length > 0, 'the response arrives');
       expect(answers[0]).toMatchObject({ type: 'notDone', reason: /^no connection: / });
     }
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(5 * 20 - 5);
@@ -123,17 +123,17 @@ describe('a client', () => {
     expect(reasons.filter((reason) => reason.includes('ECONNREFUSED'))).toHaveLength(1);
   });
 
-  it('gives up a server that leaves a request without any answer', async () => {
+  it('disconnects from a server that never responds', async () => {
     const pair = await pairOf();
     const mute = await muteServer(pair);
     const { client, reasons } = clientOf([pair.ports.b], { silenceMs: 30 });
-    // Not done, if that time was over before the server had let us in.
+    // The response is *not done* if the timeout expires during the handshake.
     await untilDone(client, 'unknown');
-    expect(reasons.join()).toContain('without any answer for 30 ms');
+    expect(reasons.join()).toContain('no response to pending requests for 30 ms');
     expect(mute.sockets.length).toBeGreaterThan(0);
   });
 
-  it('keeps a server that has nothing to answer', async () => {
+  it('keeps an idle connection', async () => {
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
     const pair = await pairOf();
@@ -147,7 +147,7 @@ describe('a client', () => {
     expect(reasons).toEqual([]);
   });
 
-  it('answers what waits when it is closed, and leaves no socket behind', async () => {
+  it('fails pending requests when it is closed, and closes its sockets', async () => {
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
     const arrived = requests(pair.a);
@@ -157,12 +157,12 @@ describe('a client', () => {
     await new Promise<void>((resolve) => client.close(resolve));
     expect(sent).toMatchObject([{ type: 'unknown' }]);
     const late = ask(client);
-    await eventually(() => late.length > 0, 'it is answered');
+    await eventually(() => late.length > 0, 'the response arrives');
     expect(late).toMatchObject([{ type: 'notDone' }]);
     await new Promise<void>((resolve) => client.close(resolve));
   });
 
-  it('is told so when more is asked than may wait', async () => {
+  it('gets overloaded beyond requestsMax', async () => {
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
     requests(pair.a);
@@ -177,17 +177,17 @@ describe('options of a client', () => {
   const make = (options: Partial<TcpClientOptions>) => () =>
     tcpClientPort({ servers: ['127.0.0.1:1'], cluster: 'c', ...options });
 
-  it('are refused with a line that says what to do', () => {
+  it('are rejected with a remedy if they are invalid', () => {
     expect(make({ servers: [] })).toThrow(/needs the address of a server/);
     expect(make({ servers: ['a'] })).toThrow(/is "a"; write it as host:port/);
     expect(make({ servers: ['127.0.0.1:1', 'db:1'] })).toThrow(/db:1, is beyond this machine/);
-    expect(make({ token: 'x'.repeat(1025) })).toThrow(/1 to 1024 bytes, and this one 1025/);
+    expect(make({ token: 'x'.repeat(1025) })).toThrow(/1 to 1024 bytes, but this one has 1025/);
     expect(make({ token: '' })).toThrow(/1 to 1024 bytes/);
   });
 });
 
-describe('the limits of a server on its clients', () => {
-  it('are their number: one more is refused, servers are not', async () => {
+describe('the client connection limit of a server', () => {
+  it('rejects further clients, but not servers', async () => {
     const pair = await pairOf({ client: { connectionsMax: 2 } });
     await opened(pair.a, pair.options('a'));
     requests(pair.a, echo);
@@ -195,8 +195,8 @@ describe('the limits of a server on its clients', () => {
     await untilDone(clients[0]!.client);
     await untilDone(clients[1]!.client);
     const refused = ask(clients[2]!.client);
-    await eventually(() => refused.length > 0, 'it is answered');
-    expect(refused).toMatchObject([{ type: 'notDone', reason: /2 client connections.*the most/ }]);
+    await eventually(() => refused.length > 0, 'the response arrives');
+    expect(refused).toMatchObject([{ type: 'notDone', reason: /2 client connections.*the limit/ }]);
     await opened(pair.b, pair.options('b'));
     await converse(pair.b, 'b', pair.a, 'a');
     await new Promise<void>((resolve) => clients[0]!.client.close(resolve));
@@ -212,16 +212,16 @@ describe('a client in plain text', () => {
     await untilDone(clientOf([pair.ports.a], { token: 'secret' }).client);
     for (const token of [undefined, 'guess']) {
       const answers = ask(clientOf([pair.ports.a], token === undefined ? {} : { token }).client);
-      await eventually(() => answers.length > 0, 'it is answered');
+      await eventually(() => answers.length > 0, 'the response arrives');
       expect(answers).toMatchObject([{ type: 'notDone', reason: /refuses us: .*token/ }]);
     }
   });
 
-  it('is told when that server takes no requests', async () => {
+  it('gets not done if the server has no request handler', async () => {
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
     const answers = ask(clientOf([pair.ports.a]).client);
-    await eventually(() => answers.length > 0, 'it is answered');
+    await eventually(() => answers.length > 0, 'the response arrives');
     expect(answers).toMatchObject([{ type: 'notDone', reason: 'that server takes no requests' }]);
   });
 });
@@ -242,31 +242,31 @@ describe('a client with TLS', () => {
   it.each([
     ['its token', { tls: { ca: ca.cert }, token: 'secret' }],
     ['its certificate', { tls: { ca: ca.cert, ...ca.issue({}) } }],
-  ])('is let in with %s', async (_, options) => {
+  ])('is admitted with %s', async (_, options) => {
     const pair = await openA();
     await untilDone(clientOf([pair.ports.a], options).client);
   });
 
-  const elsewhere = authority('somebody else');
+  const elsewhere = authority('another CA');
   it.each([
     ['has neither', { tls: { ca: ca.cert } }, /it refuses us: a client needs a token, or a cert/],
-    ['has another token', { tls: { ca: ca.cert }, token: 'x' }, /its token is not the one/],
-    ['speaks no TLS', { token: 'secret' }, /./],
+    ['has another token', { tls: { ca: ca.cert }, token: 'x' }, /token is wrong/],
+    ['does not use TLS', { token: 'secret' }, /./],
     [
       'trusts another CA',
       { tls: { ca: elsewhere.cert }, token: 'secret' },
       /not accepted here .*our ca/,
     ],
     [
-      'looks for another cluster',
+      'expects another cluster',
       { tls: { ca: ca.cert }, cluster: 'x' },
       /needs the name raftchart:\/\/x\//,
     ],
-  ])('is told why not when it %s', async (_, options, reason) => {
+  ])('reports the reason for its rejection when it %s', async (_, options, reason) => {
     const pair = await openA();
     const { client, reasons } = clientOf([pair.ports.a], options);
     const answers = ask(client);
-    await eventually(() => answers.length > 0, 'it is answered');
+    await eventually(() => answers.length > 0, 'the response arrives');
     expect(answers[0]!.type).toBe('notDone');
     expect(reasons.join()).toMatch(reason);
   });

@@ -1,9 +1,9 @@
 /**
- * The way of a native client to its cluster: a connection to any one of the servers, which takes
- * its requests to the leader, and to another one when that is lost.
+ * The native client's connection to a cluster. It connects to any one server, which forwards
+ * requests to the leader, and fails over to another server if the connection is lost.
  *
- * A request is sent once. What a lost connection leaves without an answer is *unknown*; sending it
- * again is for a session, which stands above this.
+ * Each request is sent at most once. Requests pending on a lost connection get *unknown*; retries
+ * are left to the session layer above.
  */
 import type { Observable } from 'rxjs';
 import { watchLimits } from '../../applying/watches.js';
@@ -29,28 +29,27 @@ import { TlsCredentials } from './nodeTls.js';
 
 export type { TcpClientOptions } from './nodeTcpClientOptions.js';
 
-/** What a client's requests go through. */
+/** Sends a client's requests to a cluster. */
 export interface TcpClientPort {
   /**
-   * Sends a request, as soon as there is a connection. `done` is called once, and never inside this
-   * call.
+   * Sends a request as soon as there is a connection. Calls `done` exactly once, asynchronously.
    */
   request(request: ForwardRequest, done: TakeAnswer): void;
-  /** Why a server could not be reached, or was lost; each reason once. */
+  /** Connection errors. Each distinct reason is emitted once. */
   readonly notices$: Observable<TransportNotice>;
-  /** Idempotent. Answers when no socket is left; what is unanswered has been answered by then. */
+  /** Fails all pending requests, and calls back once all sockets are closed. Idempotent. */
   close(done?: () => void): void;
 }
 
-/** A way to a cluster. Throws for options that cannot be used. Dials with the first request. */
+/** Creates a client port, which dials on the first request. Throws for invalid options. */
 export function tcpClientPort(options: TcpClientOptions): TcpClientPort {
   return new TcpClient(options);
 }
 
-/** An address that perhaps nobody can reach from here is given up after so long, ms. */
+/** Handshake timeout for an advertised address that may be unreachable from here, in ms. */
 const guessMs = 1_000;
 
-/** A server that cannot say who the members are is asked again after so long, ms. */
+/** Delay before repeating a members request that returned no usable addresses, in ms. */
 const askAgainMs = 1_000;
 
 const none = new Uint8Array(0);
@@ -69,12 +68,12 @@ class TcpClient implements TcpClientPort {
   readonly #pauseMs: { readonly least: number; readonly most: number };
   readonly #silenceMs: number;
   readonly #watchHoldMs: number;
-  /** What was asked while there was no connection, for the next one. */
+  /** Requests queued for the next connection. */
   #waiting: [ForwardRequest, TakeAnswer][] = [];
   #waitingBytes = 0;
   #waitingWatches = 0;
   #stream: TcpForwardStream | undefined;
-  /** Of servers that were left: what they were asked they may still answer. */
+  /** Streams to abandoned servers that still have pending requests, with their timeouts. */
   readonly #left = new Map<TcpForwardStream, NodeJS.Timeout>();
   readonly #stayMs: number;
   #leftMs = Number.NEGATIVE_INFINITY;
@@ -83,7 +82,7 @@ class TcpClient implements TcpClientPort {
   #look: NodeJS.Timeout | undefined;
   #heardMs = 0;
   #isClosed = false;
-  /** Sockets that are not gone yet, and who waits for that. */
+  /** Number of sockets that are not closed yet. */
   #socketCount = 0;
   #whenGone: (() => void)[] = [];
 
@@ -155,8 +154,9 @@ class TcpClient implements TcpClientPort {
   }
 
   /**
-   * Hears of members as long as there is this connection. Older servers tell nothing. A newcomer,
-   * whose log has no members yet, is asked again: it may be the last server that this client knows.
+   * Long-polls the member list for the lifetime of this connection. Older servers do not support
+   * this. A joining server that knows no members yet is polled again, since it may be the only
+   * server that this client can reach.
    */
   #follow(stream: TcpForwardStream, from: Address, knownIndex: number): void {
     const question = { kind: 'members', sessionId: 0, sequence: knownIndex } as const;
@@ -182,7 +182,7 @@ class TcpClient implements TcpClientPort {
       const isRefused = answer.type === 'notDone' && answer !== answers.overloaded;
       if (isRefused && !stream.isOver) this.#leave(stream);
       if (stream.unanswered === 0 && this.#left.has(stream))
-        stream.close('another server is asked');
+        stream.close('switched to another server');
       done(answer);
     });
     this.#look ??= setTimeout(() => this.#lookForSilence(), this.#silenceMs);
@@ -203,14 +203,14 @@ class TcpClient implements TcpClientPort {
     this.#refusals.forget(nameOf(address));
   }
 
-  /** What is asked from now on goes to the next server. */
+  /** Sends further requests to the next server, while `stream` finishes its pending ones. */
   #leave(stream: TcpForwardStream): void {
     const nowMs = performance.now();
     const isAlone = this.#addresses.isSingle;
     if (stream !== this.#stream || isAlone || nowMs < this.#leftMs + this.#stayMs) return;
     this.#leftMs = nowMs;
     this.#stream = undefined;
-    const silent = `it was left, and has answered nothing for ${this.#silenceMs} ms`;
+    const silent = `no response for ${this.#silenceMs} ms after switching to another server`;
     this.#left.set(
       stream,
       setTimeout(() => stream.close(silent), this.#silenceMs),
@@ -230,7 +230,7 @@ class TcpClient implements TcpClientPort {
     this.#retry = setTimeout(() => this.#dial(), waitMs);
   }
 
-  /** A machine without power ends no connection: only its silence tells. */
+  /** Closes a silent connection. A machine that loses power does not close its sockets. */
   #lookForSilence(): void {
     this.#look = undefined;
     const stream = this.#stream;
@@ -238,9 +238,9 @@ class TcpClient implements TcpClientPort {
     const silenceMs = this.#silenceMs + (stream.unanswered === 0 ? this.#watchHoldMs : 0);
     const leftMs = this.#heardMs + silenceMs - performance.now();
     if (leftMs <= 0) {
-      return stream.close(`it has left requests without any answer for ${silenceMs} ms`);
+      return stream.close(`no response to pending requests for ${silenceMs} ms`);
     }
-    // What is asked meanwhile may have less time than the watches that it looked at.
+    // Check again within `silenceMs`: a new request has a shorter timeout than pending watches.
     const nextMs = Math.min(leftMs, this.#silenceMs);
     this.#look = setTimeout(() => this.#lookForSilence(), nextMs);
   }

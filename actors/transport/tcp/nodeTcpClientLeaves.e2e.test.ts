@@ -11,7 +11,7 @@ function ask(client: TcpClientPort): ForwardAnswer[] {
 }
 
 describe('a client', () => {
-  it('leaves a server that refuses, and still hears what that one answers', async () => {
+  it('switches away from a rejecting server, and still receives its pending responses', async () => {
     const pair = await pairOf();
     await openPair(pair);
     const refusing: Forwarded[] = [];
@@ -30,19 +30,19 @@ describe('a client', () => {
       if (refusing.length === 0) request.answer({ type: 'notDone', reason: 'no leader' });
       else request.answer({ type: 'done', index: ++taken, bytes: request.bytes });
     });
-    // It may begin with the other one, which refuses until it has been here.
+    // The client may start with b, which rejects requests until a has received one.
     let first = ask(client);
     await eventually(() => {
       if (first[0]?.type === 'notDone') first = ask(client);
       return refusing.length === 1;
-    }, 'a request waits at the server that refuses');
+    }, 'a request is pending at the rejecting server');
     expect(ask(client)).toEqual([]);
     await eventually(() => refusing.length === 2, 'the next one is refused');
     let next = ask(client);
     await eventually(() => {
       if (next[0]?.type === 'notDone') next = ask(client);
       return next[0]?.type === 'done';
-    }, 'another server does it');
+    }, 'the other server executes a request');
     expect(taken).toBeGreaterThan(0);
     refusing[0]!.answer({ type: 'done', index: 7, bytes: new Uint8Array(0) });
     await eventually(() => first.length === 1, 'the first one is answered');

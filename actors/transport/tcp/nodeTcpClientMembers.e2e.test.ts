@@ -11,8 +11,8 @@ function clientOf(port: number) {
   return client;
 }
 
-describe('a request about members', () => {
-  it('waits until it is known that the server can answer it', async () => {
+describe('a members request', () => {
+  it('is held until the handshake shows that the server supports it', async () => {
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
     pair.a.clients$.subscribe((request) =>
@@ -21,11 +21,11 @@ describe('a request about members', () => {
     const answers: ForwardAnswer[] = [];
     const client = clientOf(pair.ports.a);
     client.request(asked('members', Uint8Array.of(1)), (answer) => answers.push(answer));
-    await eventually(() => answers.length === 1, 'it is answered');
+    await eventually(() => answers.length === 1, 'the response arrives');
     expect(answers).toMatchObject([{ type: 'done', index: 7 }]);
   });
 
-  it('is put again to a newcomer that knows no members yet', async () => {
+  it('is repeated to a joining server that knows no members yet', async () => {
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
     let questions = 0;
@@ -37,14 +37,14 @@ describe('a request about members', () => {
     await eventually(() => questions > 1, 'it is asked again');
   });
 
-  it('is never sent to a server that would end the connection on it', async () => {
+  it('is never sent to a server that does not support it', async () => {
     const pair = await pairOf();
     const heard: Uint8Array[] = [];
     await muteServer(pair, (body) => heard.push(body.slice()));
     const client = clientOf(pair.ports.b);
     const answers: ForwardAnswer[] = [];
     client.request(asked('changeMembers', Uint8Array.of(1)), (answer) => answers.push(answer));
-    await eventually(() => answers.length === 1, 'it is answered');
+    await eventually(() => answers.length === 1, 'the response arrives');
     expect(answers).toEqual([
       { type: 'threw', message: expect.stringContaining('runs an older release') },
     ]);

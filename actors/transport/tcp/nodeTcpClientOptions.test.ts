@@ -1,4 +1,4 @@
-/** Tests of where a native client lets itself be sent. */
+/** Tests of which advertised addresses a native client accepts. */
 import { expect, it } from 'vitest';
 import { encodeReport } from '../../membersFormat.js';
 import type { MemberStatus } from '../../observing/status.js';
@@ -16,14 +16,14 @@ const far = report([
   { id: 'b', address: '10.0.0.2:1', role: 'voter' },
 ]);
 
-it('goes in plain text where it would go by itself, and nowhere else', () => {
+it('accepts a remote address only if TLS or remote plain text is enabled', () => {
   const hosts = (more: object) => addressesIn(far, { ...options, ...more }).map(({ host }) => host);
   expect(hosts({})).toEqual(['127.0.0.1']);
   expect(hosts({ plainTextBeyondLoopback: true })).toEqual(['127.0.0.1', '10.0.0.2']);
   expect(hosts({ tls: { ca: '', cert: '', key: '' } })).toEqual(['127.0.0.1', '10.0.0.2']);
 });
 
-it('goes to servers that stay, at addresses that are some', () => {
+it('accepts only voters with valid addresses', () => {
   const members = report([
     { id: 'a', address: '127.0.0.1:1', role: 'learner' },
     { id: 'b', address: '127.0.0.1:2', role: 'leaving' },
@@ -33,7 +33,7 @@ it('goes to servers that stay, at addresses that are some', () => {
   expect(addressesIn(members, options)).toEqual([{ host: '127.0.0.1', port: 4 }]);
 });
 
-it('goes nowhere for an answer that is none', () => {
+it('ignores a malformed report', () => {
   for (const text of ['', '{', 'null', '{}', '{"members":7}', '{"members":[null]}'])
     expect(addressesIn(new TextEncoder().encode(text), options)).toEqual([]);
 });

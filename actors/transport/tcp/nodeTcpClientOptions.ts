@@ -1,51 +1,53 @@
-/** What a native client is told, and where that lets it go. */
+/** Options of the native client, and validation of the addresses that it may dial. */
 import { decodeReport } from '../../membersFormat.js';
 import type { MemberStatus } from '../../observing/status.js';
 import { type Address, notAnAddress, parseAddress } from '../address.js';
 import { plainTextFlaw, tokenFlaw } from './nodeTcpFlaw.js';
 import type { TlsSource } from './nodeTls.js';
 
-/** Sizes in bytes, times in ms. */
+/** Options of the native client. Sizes are in bytes, times in ms. */
 export interface TcpClientOptions {
-  /** Addresses of some servers, as `host:port`; it begins with any of them. */
+  /** Seed addresses of some servers, as `host:port`. The client starts with a random one. */
   readonly servers: readonly string[];
   /** The id of the cluster. */
   readonly cluster: string;
-  /** What the servers have too, with a certificate for this client unless it has a token. */
+  /** TLS settings: the servers' CA, and a client certificate unless `token` is used. */
   readonly tls?: TlsSource;
-  /** The secret that the servers have as `clientToken`. */
+  /** The secret that the servers are configured with as `clientToken`. */
   readonly token?: string;
-  /** Without `tls`, allows servers on other machines, which everybody can listen to. */
+  /** Allows unencrypted connections to other machines when `tls` is not set. */
   readonly plainTextBeyondLoopback?: boolean;
-  /** A server that has not let us in after so long is given up. Default: 5,000. */
+  /** Timeout for connecting and completing the handshake. Default: 5,000. */
   readonly handshakeMs?: number;
-  /** After a failure the next server is tried in no less than this. Default: 20. */
+  /** Minimum delay before dialing the next server after a failure. Default: 20. */
   readonly reconnectMinMs?: number;
-  /** And, after several failures, in no more than this. Default: 500. */
+  /** Maximum of that delay, which grows with repeated failures. Default: 500. */
   readonly reconnectMaxMs?: number;
   /**
-   * A server that answers *not done*, as one that knows no leader does, is left for the next one,
-   * but not sooner than this after the one before. Default: 1,000.
+   * Minimum interval between server switches. The client switches when a server responds *not
+   * done*, for example because it knows no leader. Default: 1,000.
    */
   readonly stayMs?: number;
-  /** A server that leaves requests without any answer for so long is given up. Default: 10,000. */
+  /**
+   * Timeout after which a server that responds to no pending request is dropped. Default: 10,000.
+   */
   readonly silenceMs?: number;
-  /** With so much unsent, requests are answered *not done*. Default: 16 MiB. */
+  /** Limit on unsent bytes. Beyond it, requests get *not done*. Default: 16 MiB. */
   readonly queueBytesMax?: number;
-  /** The longest request or answer, as the servers have it. Default: 16 MiB. */
+  /** Maximum size of a request or response; must match the servers. Default: 16 MiB. */
   readonly messageBytesMax?: number;
-  /** So many requests may be unanswered; more are *not done*. Default: 4,096. */
+  /** Limit on pending requests. Beyond it, requests get *not done*. Default: 4,096. */
   readonly requestsMax?: number;
-  /** So many watches may wait besides; more are *not done*. Default: 4,096. */
+  /** Separate limit on pending watches. Beyond it, watches get *not done*. Default: 4,096. */
   readonly watchesMax?: number;
   /**
-   * How long servers let a watch wait without news, as their `watches.holdMs` says: one that leaves
-   * watches alone unanswered is given up `silenceMs` after that. Default: 25,000.
+   * How long servers hold an idle watch (their `watches.holdMs`). Added to `silenceMs` while only
+   * watches are pending. Default: 25,000.
    */
   readonly watchHoldMs?: number;
 }
 
-/** Where the servers are that stay, as far as this client may go there. */
+/** Returns the voters' addresses in a members report, except those that the options forbid. */
 export function addressesIn(report: Uint8Array, options: TcpClientOptions): Address[] {
   return membersIn(report).flatMap(({ address, role }) => {
     const place = role === 'voter' ? parseAddress(address) : undefined;
@@ -54,7 +56,7 @@ export function addressesIn(report: Uint8Array, options: TcpClientOptions): Addr
   });
 }
 
-/** Nobody, where the answer is none: what was known before goes on. */
+/** Returns no members for a malformed report, so that the known addresses stay in use. */
 function membersIn(report: Uint8Array): readonly MemberStatus[] {
   try {
     return decodeReport(report).members;
@@ -63,7 +65,7 @@ function membersIn(report: Uint8Array): readonly MemberStatus[] {
   }
 }
 
-/** The addresses that a client was given. Throws for options that cannot be used. */
+/** Validates the options and returns the seed addresses. Throws for invalid options. */
 export function checkedAddresses(options: TcpClientOptions): Address[] {
   if (options.servers.length === 0) throw new Error('a client needs the address of a server');
   const addresses = options.servers.map((text) => {

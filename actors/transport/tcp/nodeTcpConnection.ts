@@ -1,9 +1,9 @@
 /**
- * One TCP connection that carries frames: all that is written in one turn of the loop leaves with
- * one `write`, and never so much of it that what is urgent would have to wait for the rest.
+ * A framed TCP connection. Frames written in one event-loop tick are coalesced into one `write`.
+ * Only a bounded amount goes to the socket at once, so urgent frames can overtake the rest.
  *
- * A connection begins *held*: what is written gathers until the handshake admits it. It ends once,
- * for whatever reason, and never with an unhandled error.
+ * Until `admit` completes the handshake, outgoing frames are buffered. A connection ends exactly
+ * once, and never with an unhandled error.
  */
 import type { Socket } from 'node:net';
 import type { ServerId } from '../../../machines/entry.js';
@@ -22,40 +22,37 @@ import { WireError } from '../../wire/wireError.js';
 import { handshakeBytesMax } from '../handshakeFormat.js';
 import { connectionError } from './nodeTcpError.js';
 
-/** Who a connection tells what happens to it. */
+/** Receives the events of a connection. */
 export interface ConnectionUser {
-  /** A message has arrived. A WireError that is thrown here ends the connection. */
+  /** A complete message arrived. Throwing a WireError closes the connection. */
   frame(body: Uint8Array): void;
-  /** A piece of a long message has arrived, with more to follow. */
+  /** A non-final fragment of a long message arrived. */
   piece?(): void;
-  /** All that was written is with the operating system. */
+  /** All written data has been handed to the operating system. */
   drained?(): void;
-  /** The connection is no more. `isFault`: because of what the other side sent. */
+  /** The connection ended. `isProtocolError` if the cause was invalid data from the peer. */
   ended(reason: string, isFault: boolean): void;
 }
 
-/**
- * How long an idle connection is trusted before the system asks whether the other machine is still
- * there, in ms.
- */
+/** Idle time before TCP keepalive probes start, in ms. */
 const keepAliveMs = 10_000;
 
-/** With so many bytes in the socket, the rest waits here, where something can still overtake it. */
+/** Above this many bytes in the socket, frames are queued here, where they can be overtaken. */
 const socketBytesMax = 512 * 1024;
-/** So much of it leaves in one turn, for that is work: others have to be heard meanwhile. */
+/** Limit on queued bytes written per event-loop tick, so that other connections get served. */
 const turnBytesMax = 512 * 1024;
 
-/** A socket that carries frames; it belongs to the station that made it. */
+/** A socket that carries frames. */
 export class Connection {
-  /** Whom to tell: one for the handshake, and another once it is done. */
+  /** The current event handler. Replaced once the handshake is done. */
   user: ConnectionUser = { frame: () => {}, ended: () => {} };
-  /** The server at the other end; undefined for clients, and before it is known. */
+  /** The server at the other end. Undefined for clients, and until it is known. */
   peer: ServerId | undefined;
   readonly #socket: Socket;
   readonly #messageBytesMax: number;
   readonly #reader = new FrameReader(handshakeBytesMax);
   readonly #queue = new FrameQueue();
-  /** Of the long message that is arriving; undefined while only a handshake may come. */
+  /** Reassembles incoming long messages. Undefined until the handshake is done. */
   #fragments: FragmentAssembler | undefined;
   #writer = new ByteWriter();
   #frameStart = 0;
@@ -63,12 +60,12 @@ export class Connection {
   #isQueueing = false;
   #isHeld = true;
   #isFlushDue = false;
-  /** More of what waits leaves with the next turn. */
+  /** Whether this tick's write budget is used up. Writing resumes in the next tick. */
   #isTurnOver = false;
   #isEnded = false;
   #lastError: string | undefined;
 
-  /** `messageBytesMax` bounds what is sent, and from `admit` on what comes. */
+  /** `messageBytesMax` limits outgoing messages, and incoming ones after `admit`. */
   constructor(socket: Socket, messageBytesMax: number) {
     this.#socket = socket;
     this.#messageBytesMax = messageBytesMax;
@@ -82,32 +79,32 @@ export class Connection {
     socket.on('close', () => this.#end(this.#lastError ?? 'closed by the other side', false));
   }
 
-  /** The address of the other side, without its port. */
+  /** The peer's IP address. */
   get remoteHost(): string {
     return this.#socket.remoteAddress ?? 'an unknown address';
   }
 
-  /** Whether `user` has been told that it is no more. */
+  /** Whether the connection has ended. */
   get isEnded(): boolean {
     return this.#isEnded;
   }
 
-  /** Bytes that are written here and not yet with the operating system. */
+  /** Bytes written but not yet handed to the operating system. */
   get unsentBytes(): number {
     return this.#writer.length + this.#queue.bytes + this.#socket.writableLength;
   }
 
-  /** Those of them that an urgent frame does not overtake. */
+  /** The part of `unsentBytes` that an urgent frame cannot overtake. */
   get urgentBytes(): number {
     return this.#writer.length + this.#socket.writableLength;
   }
 
-  /** The `standsOn` of the oldest frame that can be overtaken; infinite if there is none. */
+  /** The tag of the oldest frame that can be overtaken, or Infinity if there is none. */
   get waitingStandsOn(): number {
     return this.#queue.oldestTag;
   }
 
-  /** Where to write the body of the next frame, which overtakes those that wait. */
+  /** Starts a frame that overtakes the queued frames, and returns the writer for its body. */
   beginUrgentFrame(): ByteWriter {
     this.#isQueueing = false;
     this.#frameStart = beginFrame(this.#writer);
@@ -115,8 +112,8 @@ export class Connection {
   }
 
   /**
-   * Where to write the body of the next frame, which stays behind all that came this way before;
-   * {@link endFrame} ends it. `standsOn` is the writer's own mark.
+   * Starts a frame that stays in order, and returns the writer for its body. Complete it with
+   * {@link endFrame}. The caller's `tag` is reported by {@link oldestQueuedTag}.
    */
   beginFrame(standsOn = 0): ByteWriter {
     this.#standsOn = standsOn;
@@ -127,8 +124,8 @@ export class Connection {
   }
 
   /**
-   * Sends the frame at the end of this turn, or as soon as there is room. False if the message is
-   * too long for the other side: then it was taken back.
+   * Completes the frame, which is sent at the end of this tick or when the socket has capacity.
+   * Returns false, and drops the frame, if it exceeds the maximum message size.
    */
   endFrame(): boolean {
     const bytesMax = this.#messageBytesMax;
@@ -142,8 +139,8 @@ export class Connection {
   }
 
   /**
-   * The same for a message that goes on with `more`, long bytes which nobody changes any more: they
-   * are sent as they are, without a copy.
+   * Like `endFrame`, for a message that ends with a large `payload`. The payload is sent without a
+   * copy, and must not be modified afterwards.
    */
   endLongFrame(more: Uint8Array): boolean {
     if (!this.#isQueueing) this.#moveToQueue();
@@ -157,19 +154,19 @@ export class Connection {
     return true;
   }
 
-  /** Sends one frame ahead of what is held. */
+  /** Sends a handshake frame immediately, ahead of any buffered frames. */
   writeNow(write: (writer: ByteWriter) => void): void {
     this.#socket.write(frameOf(write));
   }
 
-  /** Sends one last frame, and leaves it to the other side to close. */
+  /** Sends a final frame and half-closes the socket. */
   endWith(write: (writer: ByteWriter) => void): void {
     this.#socket.end(frameOf(write));
   }
 
   /**
-   * The handshake is done: long frames may come, and what was held goes out. Messages that arrive
-   * in part are kept within the `allowance`, if there is one.
+   * Completes the handshake: accepts full-size frames, and sends the buffered ones. Partially
+   * received messages count against `budget`, if one is given.
    */
   admit(allowance?: MemoryBudget): void {
     this.#reader.bodyBytesMax = Math.min(frameBytesMax, this.#messageBytesMax);
@@ -178,7 +175,7 @@ export class Connection {
     this.#flush();
   }
 
-  /** Whether what comes is read, or left to wait with the other side. */
+  /** Pauses or resumes reading from the socket, for backpressure. */
   read(isReading: boolean): void {
     if (isReading !== this.#socket.isPaused()) return;
     if (isReading) this.#socket.resume();
@@ -186,7 +183,7 @@ export class Connection {
   }
 
   /**
-   * Ends the connection at once; what was written in this turn still leaves if the system takes it.
+   * Closes the connection at once, after handing as much unsent data to the socket as it accepts.
    */
   close(reason: string): void {
     this.#flush();
@@ -194,7 +191,7 @@ export class Connection {
     this.#end(reason, false);
   }
 
-  /** Ends the connection because of what the other side sent. */
+  /** Closes the connection because the peer violated the protocol. */
   blame(reason: string): void {
     this.#end(reason, true);
   }
@@ -205,7 +202,7 @@ export class Connection {
     queueMicrotask(this.#flush);
   }
 
-  /** The frame that was begun goes behind what is to be sent now. */
+  /** Moves the frame being written from the direct buffer to the queue. */
   #moveToQueue(): void {
     const body = this.#writer.finish().slice(this.#frameStart + frameHeaderBytes);
     this.#writer.truncate(this.#frameStart);
@@ -219,8 +216,8 @@ export class Connection {
     const writer = this.#writer;
     if (writer.length > 0 && socket.writableLength <= socketBytesMax) {
       socket.write(writer.finish());
-      // A copy for each write would cost a third more. The buffer itself may be written to again
-      // only when the system has taken all of it at once: else the socket still refers to it.
+      // The buffer is not copied, which would cost a third more. It can be reused only if the
+      // kernel accepted all of it; otherwise the socket still refers to it.
       if (socket.writableLength === 0) writer.reset();
       else this.#writer = new ByteWriter();
     }
@@ -228,13 +225,13 @@ export class Connection {
     if (this.user.drained !== undefined && this.unsentBytes === 0) this.user.drained();
   };
 
-  /** Gives the system what waits here, up to so many bytes, for as long as it takes it. */
+  /** Writes up to about `bytesMax` of queued data, while the socket has capacity. */
   #empty(bytesMax: number): void {
     if (this.#isEnded || this.#isHeld) return;
     const [socket, queue] = [this.#socket, this.#queue];
     const bytesMin = queue.bytes - bytesMax;
     while (!queue.isEmpty && queue.bytes > bytesMin && socket.writableLength <= socketBytesMax) {
-      // Together: the other side would wake up for a header alone.
+      // Cork, so that the peer is not woken for a frame header alone.
       socket.cork();
       for (const bytes of queue.shift()) socket.write(bytes);
       socket.uncork();
@@ -250,12 +247,14 @@ export class Connection {
   #take(chunk: Buffer): void {
     if (this.#isEnded) return;
     try {
-      // Views of a plain Uint8Array are plain too, and cost less than those of a Buffer.
+      // Subarrays of a plain Uint8Array are cheaper than those of a Buffer.
       const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
       this.#reader.push(bytes, this.#onFrame);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      this.blame(`what it sent cannot be read: ${error.message}; check that both run one version`);
+      this.blame(
+        `its data cannot be read: ${error.message}; check that both sides run the same version`,
+      );
     }
   }
 
@@ -271,8 +270,8 @@ export class Connection {
   };
 
   /**
-   * Rare, so it may cost a copy: what was written before the frame moves to another writer, and the
-   * frame to the queue, unless it is too long even for that.
+   * Removes an oversized frame from the direct buffer, and queues it for fragmentation unless it
+   * exceeds the maximum message size. This is rare, so the copy is acceptable.
    */
   #takeOut(bodyBytes: number): void {
     const all = this.#writer.finish();

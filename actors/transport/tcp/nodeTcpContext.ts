@@ -1,6 +1,5 @@
 /**
- * What all connections of one TCP transport share: its options, its sockets, and what it says to
- * people.
+ * State shared by all connections of one TCP transport: limits, handshake, credentials, sockets.
  */
 import type { Socket } from 'node:net';
 import type { ServerId } from '../../../machines/entry.js';
@@ -13,22 +12,22 @@ import { type Dialed, dial } from './nodeTcpDial.js';
 import type { TcpLimits } from './nodeTcpLimits.js';
 import type { TlsCredentials } from './nodeTls.js';
 
-/** What a station is made of. */
+/** The dependencies of a {@link TcpContext}. */
 export interface TcpStationParts {
   readonly limits: TcpLimits;
   readonly handshake: Handshake;
   readonly refusals: Refusals;
-  /** Undefined: everything is in plain text. */
+  /** Undefined without TLS. */
   readonly credentials: TlsCredentials | undefined;
 }
 
-/** One for each time that a transport is opened. */
+/** Created each time that a transport is opened. Tracks all of its sockets. */
 export class TcpStation implements TcpStationParts {
   readonly limits: TcpLimits;
   readonly handshake: Handshake;
   readonly refusals: Refusals;
   readonly credentials: TlsCredentials | undefined;
-  /** For requests of clients that have arrived in part. */
+  /** Memory budget for the partially received requests of all clients. */
   readonly unfinished: MemoryBudget;
   readonly #sockets = new Map<Socket, Connection | undefined>();
   #whenEmpty: (() => void) | undefined;
@@ -41,7 +40,7 @@ export class TcpStation implements TcpStationParts {
     this.unfinished = new MemoryBudget(parts.limits.client.unfinishedBytesMax);
   }
 
-  /** Dials `peer` there, or somebody who is no peer yet. */
+  /** Dials `address` and tracks the socket. `peer` is omitted for a server that is not a member. */
   dial(address: Address, peer?: ServerId): Dialed {
     const dialed = dial(address, this.credentials, this.limits.messageBytesMax);
     dialed.connection.peer = peer;
@@ -49,7 +48,7 @@ export class TcpStation implements TcpStationParts {
     return dialed;
   }
 
-  /** Keeps account of a socket, and of the connection over it if there is one, until it closes. */
+  /** Tracks a socket, and its connection if it has one, until the socket closes. */
   keep(socket: Socket, connection?: Connection): void {
     this.#sockets.set(socket, connection);
     socket.on('close', () => {
@@ -58,18 +57,18 @@ export class TcpStation implements TcpStationParts {
     });
   }
 
-  /** The servers with which there are connections, whoever dialed. */
+  /** Returns the servers with an open connection in either direction. */
   peers(): readonly ServerId[] {
     return [...this.#sockets.values()].flatMap((connection) => connection?.peer ?? []);
   }
 
-  /** Closes every connection with that server. */
+  /** Closes all connections with `peer`. */
   part(peer: ServerId): void {
     for (const connection of this.#sockets.values())
       if (connection?.peer === peer) connection.close('it does not belong to the cluster');
   }
 
-  /** Closes every connection, and answers when the last is gone. */
+  /** Closes all connections, and calls back once the last socket is closed. */
   close(done: () => void): void {
     if (this.#sockets.size === 0) return done();
     this.#whenEmpty = done;

@@ -3,16 +3,16 @@ import { converse, eventually } from '../../../testing/contracts/transportPair.j
 import { decodeReply } from '../handshakeFormat.js';
 import { closesAndTalksOn, helloFrame, Stranger, talkingPair } from './nodeTcpStranger.fixture.js';
 
-describe('many strangers', () => {
+describe('many untrusted connections', () => {
   const clientHello = helloFrame({ kind: 'client', serverId: '', storeId: '', receiverId: '' });
   const fragment = Uint8Array.of(0, 0, 1, 1, ...new Uint8Array(65_536));
 
-  it('share the memory for messages that never end', async () => {
+  it('share one memory budget for unfinished messages', async () => {
     const pair = await talkingPair({ client: { unfinishedBytesMax: 4_000_000 } });
     const before = process.memoryUsage().arrayBuffers;
     const strangers = Array.from({ length: 20 }, () => new Stranger(pair.ports.a));
     for (const stranger of strangers) stranger.send(clientHello);
-    await eventually(() => strangers.every(({ frames }) => frames.length > 0), 'all are let in');
+    await eventually(() => strangers.every(({ frames }) => frames.length > 0), 'all are admitted');
     const unfinished = 'unfinished messages need more than the 4000000 bytes';
     await eventually(() => {
       for (const stranger of strangers) if (!stranger.isClosed) stranger.send(fragment);
@@ -23,7 +23,7 @@ describe('many strangers', () => {
     for (const stranger of strangers) stranger.socket.destroy();
   });
 
-  it('cannot send a message in fragments without end', async () => {
+  it('cannot send an endless fragmented message', async () => {
     const pair = await talkingPair({ messageBytesMax: 1_000_000 });
     const stranger = new Stranger(pair.ports.a);
     stranger.send(clientHello);
@@ -35,7 +35,7 @@ describe('many strangers', () => {
     await closesAndTalksOn(pair, stranger);
   });
 
-  it('do not keep servers out, be they a thousand: the oldest make room', async () => {
+  it('cannot lock servers out, because the oldest unauthenticated ones are evicted', async () => {
     const pair = await talkingPair({ strangersMax: 100, handshakeMs: 60_000 });
     const strangers: Stranger[] = [];
     for (let i = 0; i < 1_000; i++) {
@@ -48,20 +48,20 @@ describe('many strangers', () => {
     );
     const newcomer = new Stranger(pair.ports.a);
     newcomer.send(helloFrame({ kind: 'forward' }));
-    await eventually(() => newcomer.frames.length > 0, 'a server is let in');
+    await eventually(() => newcomer.frames.length > 0, 'a server is admitted');
     expect(pair.reasons.filter((reason) => reason.includes('100 connections'))).toHaveLength(1);
     await converse(pair.b, 'b', pair.a, 'a');
     for (const stranger of [newcomer, ...strangers]) stranger.socket.destroy();
   });
 
-  it('may be as many streams of one server as are allowed, and no more', async () => {
+  it('are limited to connectionsMax forward streams', async () => {
     const pair = await talkingPair({ forward: { connectionsMax: 3 } });
     const strangers = Array.from({ length: 3 }, () => new Stranger(pair.ports.a));
     for (const stranger of strangers) stranger.send(helloFrame({ kind: 'forward' }));
-    await eventually(() => strangers.every(({ frames }) => frames.length > 0), 'all are let in');
+    await eventually(() => strangers.every(({ frames }) => frames.length > 0), 'all are admitted');
     const fourth = new Stranger(pair.ports.a);
     fourth.send(helloFrame({ kind: 'forward' }));
-    await eventually(() => fourth.frames.length > 0, 'it is answered');
+    await eventually(() => fourth.frames.length > 0, 'the response arrives');
     const reply = decodeReply(fourth.frames[0]!);
     expect(reply.type === 'refused' && reply.reason).toMatch(/3 forward connections are open/);
     strangers[0]!.socket.destroy();
@@ -69,7 +69,7 @@ describe('many strangers', () => {
     await converse(pair.b, 'b', pair.a, 'a');
     const fifth = new Stranger(pair.ports.a);
     fifth.send(helloFrame({ kind: 'forward' }));
-    await eventually(() => fifth.frames.length > 0, 'it is answered');
+    await eventually(() => fifth.frames.length > 0, 'the response arrives');
     expect(decodeReply(fifth.frames[0]!).type).toBe('accepted');
     for (const stranger of [fourth, fifth, ...strangers]) stranger.socket.destroy();
   });

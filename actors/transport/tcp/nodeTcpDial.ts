@@ -1,6 +1,4 @@
-/**
- * Dialing: a connection to an address, with TLS or without, and what the other side proves by it.
- */
+/** Opens an outgoing connection, with or without TLS, and determines the peer's identity. */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Address } from '../address.js';
@@ -8,15 +6,15 @@ import { nothingProven, type Proof } from '../handshakeProof.js';
 import { Connection } from './nodeTcpConnection.js';
 import type { TlsCredentials } from './nodeTls.js';
 
-/** A connection that is being made. */
+/** An outgoing connection that is being established. */
 export interface Dialed {
   readonly socket: Socket;
   readonly connection: Connection;
-  /** Calls back once, when something may be said: never, if it comes to nothing. */
+  /** Calls back once the peer's identity is known. Never calls back if the TLS handshake fails. */
   readonly whenProven: (proven: (proof: Proof) => void) => void;
 }
 
-/** Dials `address`. Without credentials in plain text. */
+/** Dials `address`, with TLS if `credentials` are given. */
 export function dial(
   { host, port }: Address,
   credentials: TlsCredentials | undefined,
@@ -25,7 +23,7 @@ export function dial(
   if (credentials === undefined) {
     const socket = connect({ host, port });
     const connection = new Connection(socket, messageBytesMax);
-    // What is written before it is connected waits in the socket.
+    // The socket buffers writes until it is connected.
     return { socket, connection, whenProven: (proven) => proven(nothingProven) };
   }
   const socket = connectTls({ host, port, ...credentials.dialOptions() });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { TcpTwins } from './nodeTcpDuplicateIds.js';
 
-it('tells two processes of one server by how often each takes the place of the other', () => {
+it('warns when connections of one server id replace each other frequently', () => {
   const twins = new TcpTwins();
   const answers = [0, 50, 100, 150].map((atMs) =>
     twins.replaced('s2', '10.0.0.2', '10.0.0.9', atMs),
@@ -12,7 +12,7 @@ it('tells two processes of one server by how often each takes the place of the o
   );
 });
 
-it('takes a network that fails now and then for what it is', () => {
+it('does not warn about occasional reconnections', () => {
   const twins = new TcpTwins();
   const minute = 60_000;
   for (let at = 0; at < 20; at++)

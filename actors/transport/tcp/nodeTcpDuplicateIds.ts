@@ -1,10 +1,10 @@
 /**
- * Notices when two processes come as one server, as copies of a folder do: each takes the place of
- * the other's connection, again and again.
+ * Detects two processes that run under one server id, for example from a copied folder. They reveal
+ * themselves by repeatedly replacing each other's connection.
  */
 import type { ServerId } from '../../../machines/entry.js';
 
-/** A broken connection is replaced once, and a network that fails often does so more slowly. */
+/** Replacements within `windowMs` that indicate a duplicate. A flaky network causes fewer. */
 const replacedMax = 4;
 const withinMs = 30_000;
 
@@ -12,8 +12,8 @@ export class TcpTwins {
   readonly #replaced = new Map<ServerId, number[]>();
 
   /**
-   * A connection from `host` takes the place of one from `hostBefore` that was open. Answers what a
-   * person should know, if that has happened too often.
+   * Records that a connection from `host` replaced an open one from `previousHost`. Returns a
+   * warning if that has happened too often.
    */
   replaced(server: ServerId, hostBefore: string, host: string, nowMs: number): string | undefined {
     const isRecent = (atMs: number) => atMs > nowMs - withinMs;

@@ -1,22 +1,19 @@
-/**
- * What the system says when a port cannot be had or a TLS handshake fails, in words that say what
- * to do.
- */
+/** Translates listen and TLS errors into messages with a remedy. */
 import type { Address } from '../address.js';
 
-/** Why nothing can listen there; with the code of the system. */
+/** Wraps a listen error in a message with a remedy, and keeps its `code`. */
 export function listenError(error: NodeJS.ErrnoException, { host, port }: Address): Error {
   return Object.assign(new Error(explanation(error, host, port)), { code: error.code });
 }
 
-/** Why a connection ended, seen by either side: a code of the system, or words about TLS. */
+/** Describes a socket error: an explanation for TLS errors, otherwise the system's code. */
 export function connectionError({ code = '', message }: NodeJS.ErrnoException): string {
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH|HTTP_REQUEST|UNSUPPORTED_PROTOCOL/u.test(code))
-    return `it does not speak TLS 1.3, which is spoken here: give it tls too (${code})`;
+    return `it does not speak TLS 1.3, which this side requires: give it tls too (${code})`;
   if (/ALERT_UNKNOWN_CA|ALERT_BAD_CERT|ALERT_CERT/u.test(code))
-    return `it does not accept the certificate shown here (${code})`;
+    return `it does not accept our certificate (${code})`;
   if (/CERT|SIGNATURE|ISSUER/u.test(code))
-    return `its certificate is not accepted here (${code}): too old, or our ca did not sign it`;
+    return `its certificate is not accepted here (${code}): it has expired, or our ca did not sign it`;
   return code === '' ? message : code;
 }
 
@@ -27,7 +24,7 @@ function explanation(error: NodeJS.ErrnoException, host: string, port: number): 
       return `${place} is taken by another program; free it or choose another with --listen`;
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
-      return `${host} is no address of this machine; choose one that is with --listen`;
+      return `${host} is not an address of this machine; choose one that is with --listen`;
     case 'EACCES':
       return `${place} may not be opened by this user; choose one above 1023 with --listen`;
     default:

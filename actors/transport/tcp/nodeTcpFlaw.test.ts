@@ -4,17 +4,17 @@ import type { TlsSource } from './nodeTls.js';
 
 const tls = {} as TlsSource;
 
-it('asks clients on other machines for their own secret, and those on this one for none', () => {
+it('requires remoteClientToken from remote clients only', () => {
   const enter = mayEnter({ remoteClientToken: 'secret' });
   expect([enter('', true), enter('', false), enter('guess', false)]).toEqual([true, false, false]);
   expect(enter('secret', false)).toBe(true);
 });
 
-it('asks everybody for the secret of all, wherever they are', () => {
+it('requires clientToken from all clients', () => {
   const enter = mayEnter({ clientToken: 'one', remoteClientToken: 'two' });
   expect([enter('one', false), enter('two', false), enter('', true)]).toEqual([true, false, false]);
 });
 
-it('wants certificates where there is TLS, and no secret that was meant for Redis clients', () => {
+it('does not accept remoteClientToken when TLS is enabled', () => {
   expect(mayEnter({ tls, remoteClientToken: 'secret' })('secret', false)).toBe(false);
 });

@@ -1,6 +1,6 @@
 /**
- * What must hold before a word is said over TCP: plain text stays on the machine unless somebody
- * has asked for more, and a client has to show what it was given.
+ * Security checks of the TCP transport: plain text is restricted to loopback unless explicitly
+ * allowed, and clients must present the configured token.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { type Address, isLoopback } from '../address.js';
@@ -13,7 +13,7 @@ type Protection = Pick<
   'tls' | 'plainTextBeyondLoopback' | 'clientToken' | 'remoteClientToken'
 >;
 
-/** Why these addresses, each with whose it is, may not be used so; undefined if they may. */
+/** Returns an error message if any of the labeled addresses would be used without protection. */
 export function plainTextFlaw(
   { tls, plainTextBeyondLoopback = false }: Protection,
   addresses: Iterable<readonly [string, Address]>,
@@ -23,29 +23,29 @@ export function plainTextFlaw(
     if (isLoopback(address)) continue;
     return (
       `the address ${whose}, ${address.host}:${address.port}, is beyond this machine, and ` +
-      'nothing would protect what is said there; give tls (ca, cert and key), or, in a network ' +
-      'where you trust everybody, set plainTextBeyondLoopback'
+      'the traffic would be unprotected; give tls (ca, cert and key), or, in a fully ' +
+      'trusted network, set plainTextBeyondLoopback'
     );
   }
   return undefined;
 }
 
-/** Whether a token lets a client in that has no certificate to show. */
+/** Returns the check that admits clients without a client certificate. */
 export function mayEnter({ tls, clientToken, remoteClientToken }: Protection): MayEnter {
   const secret = clientToken ?? (tls === undefined ? remoteClientToken : undefined);
   if (secret === undefined) return () => tls === undefined;
   const expected = digest(secret);
-  // Compared as digests, so that the time it takes tells nothing.
+  // Compare digests in constant time, so that timing reveals nothing about the secret.
   return (token, isLocal = false) =>
     (isLocal && clientToken === undefined) || timingSafeEqual(digest(token), expected);
 }
 
-/** Why `token` cannot be one; undefined if it can. */
+/** Returns an error message if `token` has an invalid length. */
 export function tokenFlaw(token: string | undefined): string | undefined {
   if (token === undefined) return undefined;
   const bytes = new TextEncoder().encode(token).length;
   if (bytes > 0 && bytes <= tokenBytesMax) return undefined;
-  return `a token has 1 to ${tokenBytesMax} bytes, and this one ${bytes}`;
+  return `a token must have 1 to ${tokenBytesMax} bytes, but this one has ${bytes}`;
 }
 
 function digest(text: string): Buffer {

@@ -1,6 +1,6 @@
 /**
- * A stream of requests over TCP: the end where they arrive, from servers that forward and from
- * clients, and from which they are answered.
+ * The receiving end of a TCP request stream, for forwarding servers and for clients: decodes
+ * requests, sends responses, and applies backpressure.
  */
 import type { Subject } from 'rxjs';
 import type { ServerId } from '../../../machines/entry.js';
@@ -12,7 +12,7 @@ import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport.js';
 import type { Connection, ConnectionUser } from './nodeTcpConnection.js';
 import { type StreamLimits, tooManyWatches } from './nodeTcpForwardStream.js';
 
-/** What the sources of one kind have in common. */
+/** Options shared by all incoming streams of one connection kind. */
 export interface SourceOptions {
   readonly kind: 'forward' | 'client';
   readonly limits: StreamLimits;
@@ -21,17 +21,17 @@ export interface SourceOptions {
   readonly pieces$: Subject<ServerId>;
 }
 
-/** Hands on the requests of one connection, and sends their answers back on it. */
+/** Emits the requests of one connection, and sends their responses back on it. */
 export class TcpForwardSource implements ConnectionUser {
   readonly #connection: Connection;
   readonly #options: SourceOptions;
   readonly #complain: (reason: string) => void;
   readonly #unanswered: Tally = { count: 0, bytes: 0 };
-  /** They wait for long, and so must not keep what else is asked from being read. */
+  /** Watches are counted separately, so that long polls do not block other requests. */
   readonly #watches: Tally = { count: 0, bytes: 0 };
-  /** Who is to be told that nobody waits any more. */
+  /** By pending request, the callback to run if the connection ends first. */
   readonly #whenGone = new Map<TcpForwarded, () => void>();
-  /** What is sent, or made, once the other side has taken what was sent before. */
+  /** Work that waits until the peer has read the earlier responses. */
   #whenRoom: (() => void)[] = [];
 
   constructor(connection: Connection, options: SourceOptions, complain: (reason: string) => void) {
@@ -67,7 +67,9 @@ export class TcpForwardSource implements ConnectionUser {
     this.#pace();
   }
 
-  /** Calls `run` now, or when the other side has taken its answers; never if it is gone. */
+  /**
+   * Backpressure: calls `run` once the send buffer has capacity, or never if the connection ends.
+   */
   whenRoom(run: () => void): void {
     if (this.#connection.isEnded) return;
     if (this.#hasRoom && this.#whenRoom.length === 0) run();
@@ -82,15 +84,15 @@ export class TcpForwardSource implements ConnectionUser {
     for (const run of whenGone) run();
   }
 
-  /** Whoever asked this is gone, or will be. */
+  /** Calls `run` when the connection ends, unless `forwarded` gets its response first. */
   whenGone(forwarded: TcpForwarded, run: () => void): void {
     if (this.#connection.isEnded) run();
     else this.#whenGone.set(forwarded, run);
   }
 
   /**
-   * Sends the answer to a request, unless whoever asked is gone. Those that are not read wait as
-   * they are; one to a watch does not join them: it can be asked for again, and nothing is missed.
+   * Sends a response, once the send buffer has capacity. A watch result is not queued but replaced
+   * by *overloaded*: the client can repeat the watch without missing anything.
    */
   answer(forwarded: TcpForwarded, answer: ForwardAnswer): void {
     if (forwarded.kind === 'watch') {
@@ -113,7 +115,7 @@ export class TcpForwardSource implements ConnectionUser {
     encodeAnswer(connection.beginFrame(), id, answer);
     if (!connection.endFrame()) {
       const { messageBytesMax } = this.#options.limits;
-      const reason = `the answer does not fit a message of ${messageBytesMax} bytes`;
+      const reason = `the response exceeds the message limit of ${messageBytesMax} bytes`;
       encodeAnswer(connection.beginFrame(), id, { type: 'unknown', reason });
       connection.endFrame();
     }
@@ -134,7 +136,7 @@ export class TcpForwardSource implements ConnectionUser {
     return isTooMuch ? tooManyWatches(limits) : undefined;
   }
 
-  /** Whoever does not read its answers, or has asked too much at once, has to wait. */
+  /** Pauses reading while the peer has unread responses or too many pending request bytes. */
   #pace(): void {
     const connection = this.#connection;
     if (connection.isEnded) return;
@@ -144,7 +146,7 @@ export class TcpForwardSource implements ConnectionUser {
   }
 }
 
-/** How much of a kind waits for its answers. */
+/** Number and total size of pending requests. */
 interface Tally {
   count: number;
   bytes: number;

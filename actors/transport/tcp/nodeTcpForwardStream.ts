@@ -1,6 +1,6 @@
 /**
- * A stream of requests over a TCP connection of its own, so that a command never delays a
- * heartbeat: the dialer's end, for servers that forward and for clients.
+ * The sending end of a TCP request stream, for forwarding servers and for clients. Each stream has
+ * its own connection, so a large command never delays a heartbeat.
  */
 
 import { largePayloadBytesMin } from '../../wire/wire.js';
@@ -16,34 +16,34 @@ import { introduce } from './nodeTcpHandshake.js';
 import type { ConnectionLimits } from './nodeTcpLimits.js';
 
 /**
- * A stream that never opened: for servers that nobody knows, and for transports that are not open.
+ * A stream that fails every request. Used for unknown servers and when the transport is not open.
  */
 export const unopenedStream: ForwardStream = {
   request: (_request, answer) => answerLater(answer, answers.notConnected),
   close: () => {},
 };
 
-/** Whom a stream tells how it fares. */
+/** Receives the events of a stream. */
 export interface StreamUser {
-  /** An answer has come. */
+  /** A response arrived. */
   heard?(): void;
-  /** No more can be asked; all that was has been answered. */
+  /** The stream ended, and all of its pending requests were failed. */
   ended?(reason: string): void;
 }
 
-/** What is bounded of a stream. */
+/** The limits of a request stream. */
 export interface StreamLimits extends ConnectionLimits {
   readonly requestsMax: number;
   readonly watchesMax: number;
 }
 
-/** The answer to a watch that is one too many on its connection. */
+/** Returns the response to a watch that exceeds the limits of its connection. */
 export function tooManyWatches({ watchesMax, queueBytesMax }: StreamLimits): ForwardAnswer {
   const most = `${watchesMax} watches of one connection (watchesMax), or ${queueBytesMax} bytes`;
   return { type: 'notDone', reason: `${most}, may wait; watch less, or on another connection` };
 }
 
-/** A stream over one connection. */
+/** A request stream over one connection. */
 export class TcpForwardStream implements ForwardStream {
   readonly #connection: Connection;
   readonly #limits: StreamLimits;
@@ -51,7 +51,7 @@ export class TcpForwardStream implements ForwardStream {
   readonly #user: StreamUser;
   readonly #pending = new PendingAnswers();
   readonly #introduction: Introduction;
-  /** What only later releases know: it waits until the other side has said which it runs. */
+  /** Requests that need a feature level, held until the handshake reveals the peer's level. */
   readonly #early: Parameters<TcpForwardStream['request']>[] = [];
   #watches = 0;
   #aside = 0;
@@ -59,8 +59,8 @@ export class TcpForwardStream implements ForwardStream {
   #isOver = false;
 
   /**
-   * Requests wait until the other side has let us in. They are meant for the leader of `term`, or
-   * for any if that is 0.
+   * Requests are buffered until the handshake succeeds. They are addressed to the leader of `term`,
+   * or to any leader if `term` is 0.
    */
   constructor(
     dialed: Dialed,
@@ -79,22 +79,22 @@ export class TcpForwardStream implements ForwardStream {
     );
   }
 
-  /** What it answers from now on is of its own, and of no server. */
+  /** Whether the stream has ended. Further responses are generated locally. */
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  /** How many requests wait for their answers, besides those that may wait for long. */
+  /** Number of pending requests, excluding watches and background requests. */
   get unanswered(): number {
     return this.#pending.size - this.#watches - this.#aside;
   }
 
-  /** How many watches wait for theirs. */
+  /** Number of pending watches. */
   get watches(): number {
     return this.#watches;
   }
 
-  /** `isAside`: it may stay without an answer for ever, and is not counted. */
+  /** A background request may stay pending forever, and does not count as pending. */
   request(request: ForwardRequest, answer: TakeAnswer, isAside = isStanding(request)): void {
     const connection = this.#connection;
     if (connection.isEnded) return answerLater(answer, answers.notConnected);
@@ -111,16 +111,16 @@ export class TcpForwardStream implements ForwardStream {
     encodeRequest(connection.beginFrame(), id, this.#term, request, !isLong);
     if (isLong ? connection.endLongFrame(bytes) : connection.endFrame()) return;
     const { messageBytesMax } = this.#limits;
-    const reason = `a request of ${length} bytes does not fit a message of ${messageBytesMax}`;
+    const reason = `a request of ${length} bytes exceeds the message limit of ${messageBytesMax}`;
     queueMicrotask(() => this.#pending.settle(id, { type: 'notDone', reason }));
   }
 
-  /** `reason` is for whoever is told of the end. */
+  /** `reason` is passed to the listener's `onEnd`. */
   close(reason = 'closed'): void {
     this.#connection.close(reason);
   }
 
-  /** What waits for long must not stand in the way of what does not. */
+  /** Returns the response for a request that must not be sent. Watches have their own limit. */
   #refusal({ kind }: ForwardRequest): ForwardAnswer | undefined {
     const { featureLevel = Number.POSITIVE_INFINITY } = this.#introduction;
     if (featureLevel < levelOf(kind)) return { type: 'threw', message: tooNewFor('this server') };
@@ -150,7 +150,7 @@ export class TcpForwardStream implements ForwardStream {
         const { id, answer } = decodeAnswer(body);
         this.#user.heard?.();
         if (!this.#pending.settle(id, answer))
-          throw new WireError(`an answer to request ${id}, which does not wait for one`);
+          throw new WireError(`a response to request ${id}, which is not pending`);
       },
       ended: (reason) => this.#end(reason),
     };
@@ -159,14 +159,14 @@ export class TcpForwardStream implements ForwardStream {
 
   #end(reason: string): void {
     this.#isOver = true;
-    // Before the handshake was done nothing has left this process.
+    // If the handshake did not complete, no request was sent, so the outcome is *not done*.
     for (const [, answer] of this.#early.splice(0)) answerLater(answer, notConnected(reason));
     this.#pending.settleAll(this.#isUp ? answers.streamEnded : notConnected(reason));
     this.#user.ended?.(reason);
   }
 }
 
-/** It waits for news of members. */
+/** Whether the request is a long poll for a membership change. */
 function isStanding({ kind, sequence }: ForwardRequest): boolean {
   return kind === 'members' && sequence > 0;
 }
@@ -175,7 +175,7 @@ function notConnected(reason: string): ForwardAnswer {
   return { type: 'notDone', reason: `${answers.notConnected.reason}: ${reason}` };
 }
 
-/** Never inside the call that asks. */
+/** Delivers a response asynchronously. */
 export function answerLater(take: TakeAnswer, answer: ForwardAnswer): void {
   queueMicrotask(() => take(answer));
 }

@@ -17,7 +17,7 @@ import { type MuteServer, muteServer } from './nodeTcpStranger.fixture.js';
 
 const mebibyte = 1024 * 1024;
 
-/** Stands on entry `prevLogIndex`, and brings one of so many bytes. */
+/** Returns an AppendEntries request with one entry of `bytes` bytes after `prevLogIndex`. */
 function append(prevLogIndex: number, bytes: number): AppendEntriesRequest {
   const index = prevLogIndex + 1;
   const positions = { index, term: 1, stampMs: 0, sessionId: 0, sequence: 0 };
@@ -29,7 +29,7 @@ function append(prevLogIndex: number, bytes: number): AppendEntriesRequest {
 const beat = (term: number, prevLogIndex: number) => ({ ...heartbeat('a', term), prevLogIndex });
 
 describe('a message that is longer than a frame', () => {
-  it('arrives as it was sent', async () => {
+  it('arrives intact', async () => {
     const pair = await pairOf();
     await openPair(pair);
     await converse(pair.a, 'a', pair.b, 'b');
@@ -44,7 +44,7 @@ describe('a message that is longer than a frame', () => {
     }
   });
 
-  it('may be a request, or an answer, and their order stays', async () => {
+  it('keeps its order as a request or a response', async () => {
     const pair = await pairOf();
     await openPair(pair);
     const lengths: number[] = [];
@@ -66,8 +66,8 @@ describe('a message that is longer than a frame', () => {
   });
 });
 
-describe('a long message under way', () => {
-  /** What b reads, once it reads: every frame with its part, every message. */
+describe('a long message in flight', () => {
+  /** Connects a to a fake server b that stops reading, and logs b's messages after `resume`. */
   async function stalled(): Promise<{
     a: Transport;
     resume: () => void;
@@ -87,7 +87,7 @@ describe('a long message under way', () => {
       );
     });
     await opened(pair.a, pair.options('a'));
-    // The last one sent is known by its term, so that none is under way when b stops reading.
+    // Wait for the last heartbeat, identified by its term, so none is in flight when b pauses.
     let term = 0;
     await eventually(() => {
       if (seen.length === 0) pair.a.send('b', 0, beat(++term, 1));
@@ -113,10 +113,10 @@ describe('a long message under way', () => {
     voteGranted: true,
   } as const;
 
-  it('is overtaken by heartbeats, votes and answers', async () => {
+  it('is overtaken by heartbeats and votes', async () => {
     const { a, resume, seen } = await stalled();
     for (const message of [bigA, bigB, bigC]) a.send('b', 0, message);
-    // The kernel takes what it takes; then all is as it would be on a slow network.
+    // Let the kernel buffers fill, as on a slow network.
     await new Promise((resolve) => setImmediate(resolve));
     a.send('b', 0, beat(7, 40));
     a.send('b', 0, vote);
@@ -129,7 +129,7 @@ describe('a long message under way', () => {
     expect(seen.length - 1).toBe(last);
   });
 
-  it('is not overtaken by a heartbeat that stands on it, or that would be refused', async () => {
+  it('is not overtaken by a heartbeat that depends on its entries', async () => {
     const { a, resume, seen } = await stalled();
     for (const message of [bigA, bigB, bigC]) a.send('b', 0, message);
     await new Promise((resolve) => setImmediate(resolve));
@@ -139,7 +139,7 @@ describe('a long message under way', () => {
     expect(seen.at(-1)).toBe('AppendEntriesRequest 43 7');
   });
 
-  it('leaves room for a heartbeat even where it leaves none for entries', async () => {
+  it('does not block a vote even when the queue drops entries', async () => {
     const { a, resume, seen, reasons } = await stalled();
     for (const message of [bigA, bigB, bigC, bigC, bigC, bigC, bigC]) a.send('b', 0, message);
     await new Promise((resolve) => setImmediate(resolve));

@@ -1,7 +1,4 @@
-/**
- * The handshake over a TCP connection: one frame each way, within a time limit, and nothing else
- * before it is done.
- */
+/** Runs the handshake over a TCP connection: one frame in each direction, within a timeout. */
 import type { Introduction } from '../handshake.js';
 import {
   decodeHello,
@@ -16,8 +13,8 @@ import type { TcpStation } from './nodeTcpContext.js';
 import type { Dialed } from './nodeTcpDial.js';
 
 /**
- * The dialer's half. Answers `done` once: with undefined when the other side has let us in and is
- * who we wanted, else with why not. The limit of time includes the dialing.
+ * Runs the dialer's side. Calls `done` once: with undefined if both sides accepted, otherwise with
+ * the reason for the failure. The timeout includes connecting.
  */
 export function introduce(
   { connection, whenProven }: Dialed,
@@ -30,7 +27,7 @@ export function introduce(
     clearTimeout(timer);
     done(reason);
   };
-  connection.user = { frame: () => connection.close('it answers before it was asked'), ended };
+  connection.user = { frame: () => connection.close('it sent a frame before our hello'), ended };
   whenProven((proof) => {
     const stranger = introduction.objectionToProof(proof);
     if (stranger !== undefined) return connection.close(stranger);
@@ -48,16 +45,13 @@ export function introduce(
   });
 }
 
-/**
- * What a listener learns from the other side: its hello, if it may come in, or why nothing came of
- * it.
- */
+/** Outcome of an incoming handshake: the peer's hello if one arrived, and any rejection reason. */
 export interface Visit {
   readonly hello: Hello | undefined;
   readonly objection: string | undefined;
 }
 
-/** The listener's half. `isFull` may object to one more of a kind. Answers `done` once. */
+/** Runs the listener's side. `checkCapacity` may reject the connection. Calls `done` once. */
 export function receive(
   connection: Connection,
   station: TcpStation,
@@ -96,10 +90,7 @@ function startLimit(connection: Connection, handshakeMs: number): NodeJS.Timeout
   return setTimeout(() => connection.close(`no handshake within ${handshakeMs} ms`), handshakeMs);
 }
 
-/**
- * Waits for a refused visitor to read why, and to go, for as long as the handshake might have
- * taken.
- */
+/** Lets a rejected peer read the reason and disconnect, until the handshake timeout expires. */
 function leaving(timer: NodeJS.Timeout): ConnectionUser {
   return {
     frame: () => {},

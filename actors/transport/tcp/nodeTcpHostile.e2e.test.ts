@@ -18,10 +18,10 @@ import {
   talkingPair,
 } from './nodeTcpStranger.fixture.js';
 
-/** The longest length that a header can announce. */
+/** A frame header with the largest possible length. */
 const sixteenMiB = Uint8Array.of(255, 255, 255, 0);
 
-describe('a stranger before the handshake', () => {
+describe('an unauthenticated connection', () => {
   it.each([1, 2, 3, 4, 5])('is closed when it sends random bytes (seed %i)', async (seed) => {
     const pair = await talkingPair({ handshakeMs: 200 });
     const stranger = new Stranger(pair.ports.a);
@@ -45,7 +45,7 @@ describe('a stranger before the handshake', () => {
     await closesAndTalksOn(pair, stranger);
   });
 
-  it('is closed when it leaves in the middle of a handshake, wherever that is', async () => {
+  it('is closed when it ends at any point of the handshake', async () => {
     const pair = await talkingPair();
     const hello = helloFrame();
     for (let length = 0; length < hello.length; length += 7) {
@@ -55,7 +55,7 @@ describe('a stranger before the handshake', () => {
     }
   });
 
-  it('is closed when it says nothing, or its words come too slowly', async () => {
+  it('is closed when its hello is missing or too slow', async () => {
     const pair = await talkingPair({ handshakeMs: 50 });
     const silent = new Stranger(pair.ports.a);
     const slow = new Stranger(pair.ports.a);
@@ -69,36 +69,39 @@ describe('a stranger before the handshake', () => {
     expect(pair.reasons.join()).toContain('no handshake within 50 ms');
   });
 
-  it('is let in when its words come one byte at a time, and in time', async () => {
+  it('is accepted when its hello arrives byte by byte within the timeout', async () => {
     const pair = await talkingPair();
     const stranger = new Stranger(pair.ports.a);
     for (const byte of helloFrame({ kind: 'forward' })) stranger.send(Uint8Array.of(byte));
-    await eventually(() => stranger.frames.length > 0, 'it is answered');
+    await eventually(() => stranger.frames.length > 0, 'the response arrives');
     expect(decodeReply(stranger.frames[0]!)).toMatchObject({ type: 'accepted', serverId: 'a' });
     stranger.socket.destroy();
   });
 
   const refused: readonly [string, Partial<Hello>, RegExp][] = [
     ['belongs to another cluster', { clusterId: 'x\ny' }, /cluster "contract".*"x\?y"/],
-    ['wants another server', { receiverId: 'c' }, /this is "a", not "c"/],
-    ['is nobody we know', { serverId: 'constructor' }, /knows of no server "constructor"/],
+    ['expects another server', { receiverId: 'c' }, /this is "a", not "c"/],
+    ['has an unknown id', { serverId: 'constructor' }, /knows of no server "constructor"/],
     ['claims our own id', { serverId: 'a' }, /two servers call themselves "a"/],
     ['has another store than before', { storeId: 'new' }, /"store of b".*"new".*folder/],
-    ['speaks only later versions', { lowestVersion: 7, highestVersion: 9 }, /7 to 9.*upgrade/],
+    ['supports only later versions', { lowestVersion: 7, highestVersion: 9 }, /7 to 9.*upgrade/],
   ];
-  it.each(refused)('is told why it is refused when it %s', async (_, changes, reason) => {
-    const pair = await talkingPair();
-    const stranger = new Stranger(pair.ports.a);
-    stranger.send(helloFrame(changes));
-    await eventually(() => stranger.frames.length > 0, 'it is answered');
-    const reply = decodeReply(stranger.frames[0]!);
-    expect(reply.type === 'refused' && reply.reason).toMatch(reason);
-    expect(pair.reasons.join()).toMatch(reason);
-    await closesAndTalksOn(pair, stranger);
-  });
+  it.each(refused)(
+    'receives the reason for its rejection when it %s',
+    async (_, changes, reason) => {
+      const pair = await talkingPair();
+      const stranger = new Stranger(pair.ports.a);
+      stranger.send(helloFrame(changes));
+      await eventually(() => stranger.frames.length > 0, 'the response arrives');
+      const reply = decodeReply(stranger.frames[0]!);
+      expect(reply.type === 'refused' && reply.reason).toMatch(reason);
+      expect(pair.reasons.join()).toMatch(reason);
+      await closesAndTalksOn(pair, stranger);
+    },
+  );
 });
 
-describe('a stranger that passed for a server', () => {
+describe('a connection that impersonates a server', () => {
   const garbage: readonly [string, Uint8Array][] = [
     ['an empty frame', frame(() => {})],
     ['a frame of random bytes', frame((writer) => writer.bytes(randomBytes(1_000, 9)))],
@@ -117,25 +120,25 @@ describe('a stranger that passed for a server', () => {
       const pair = await talkingPair();
       const stranger = new Stranger(pair.ports.a);
       stranger.send(helloFrame({ kind }));
-      await eventually(() => stranger.frames.length > 0, 'it is let in');
+      await eventually(() => stranger.frames.length > 0, 'the peer is admitted');
       stranger.send(bytes);
-      await eventually(() => pair.reasons.some((r) => r.includes('cannot be read')), 'a says so');
+      await eventually(() => pair.reasons.some((r) => r.includes('cannot be read')), 'a reports it');
       await closesAndTalksOn(pair, stranger);
     });
 
-  it('takes the place of the connection before, until the true server dials anew', async () => {
+  it('replaces the previous connection until the real server redials', async () => {
     const pair = await talkingPair();
     const stranger = new Stranger(pair.ports.a);
     stranger.send(helloFrame());
     await closesAndTalksOn(pair, stranger);
   });
 
-  it('gets no more memory than it fills', async () => {
+  it('cannot allocate memory by announcing a long frame', async () => {
     const pair = await talkingPair();
     const strangers = Array.from({ length: 50 }, () => new Stranger(pair.ports.a));
     const before = process.memoryUsage().arrayBuffers;
     for (const stranger of strangers) stranger.send(helloFrame({ kind: 'forward' }));
-    await eventually(() => strangers.every(({ frames }) => frames.length > 0), 'all are let in');
+    await eventually(() => strangers.every(({ frames }) => frames.length > 0), 'all are admitted');
     const longestFrame = Uint8Array.of(0, 0, 4, 1, 1, 1, 1, 1);
     for (const stranger of strangers) stranger.send(longestFrame);
     await converse(pair.b, 'b', pair.a, 'a');
@@ -143,7 +146,7 @@ describe('a stranger that passed for a server', () => {
     for (const stranger of strangers) stranger.socket.destroy();
   });
 
-  it('cannot fill the log with refusals', async () => {
+  it('cannot flood the log with rejections', async () => {
     const pair = await talkingPair();
     const before = pair.reasons.length;
     for (let i = 0; i < 100; i++) {
@@ -156,7 +159,7 @@ describe('a stranger that passed for a server', () => {
   });
 });
 
-it('is not harmed by a listener that answers nonsense', async () => {
+it('survives a listener that replies with garbage', async () => {
   const pair = await pairOf({ reconnectMinMs: 1 });
   let visits = 0;
   const server = await listening((socket) => {

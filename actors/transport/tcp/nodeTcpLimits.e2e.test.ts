@@ -19,7 +19,7 @@ function bigMessage(bytes: number): Message {
 }
 
 describe('limits', () => {
-  it('drops messages while too much is unsent, says so once, and sends again later', async () => {
+  it('drop messages while the queue is full, report that once, and recover', async () => {
     const pair = await pairOf({ queueBytesMax: 100_000, silenceMs: 60_000 });
     const notices = noticesOf(pair.a);
     let largestTerm = 0;
@@ -52,7 +52,7 @@ describe('limits', () => {
     }, 'messages flow again');
   });
 
-  it('drops a message that is too long, says so, and sends what follows', async () => {
+  it('drop and report an oversized message, and send the following ones', async () => {
     const pair = await pairOf({ messageBytesMax: 10_000 });
     const notices = noticesOf(pair.a);
     await openPair(pair);
@@ -70,7 +70,7 @@ describe('limits', () => {
     expect(reasonsOf(notices).match(/raise messageBytesMax/g)).toHaveLength(1);
   });
 
-  it('answers what is too large or too much to forward', async () => {
+  it('fail forwarded requests that are too large or too many', async () => {
     const pair = await pairOf({ messageBytesMax: 10_000, forward: { requestsMax: 2 } });
     await openPair(pair);
     pair.b.forwarded$.subscribe(() => {});
@@ -81,12 +81,12 @@ describe('limits', () => {
     for (const bytes of [20_000, 10, 10]) ask(bytes);
     await eventually(() => answers.length === 2, 'two are answered');
     expect(answers).toEqual([
-      { type: 'notDone', reason: 'a request of 20000 bytes does not fit a message of 10000' },
+      { type: 'notDone', reason: 'a request of 20000 bytes exceeds the message limit of 10000' },
       { type: 'notDone', reason: 'overloaded' },
     ]);
   });
 
-  it('answers unknown when the answer is too large to send', async () => {
+  it('turn an oversized response into unknown', async () => {
     const pair = await pairOf({ messageBytesMax: 10_000 });
     await openPair(pair);
     pair.b.forwarded$.subscribe((request) =>
@@ -94,12 +94,12 @@ describe('limits', () => {
     );
     const answers: ForwardAnswer[] = [];
     pair.a.forward('b', 1).request(asked('query'), (answer) => answers.push(answer));
-    await eventually(() => answers.length > 0, 'it is answered');
-    const reason = 'the answer does not fit a message of 10000 bytes';
+    await eventually(() => answers.length > 0, 'the response arrives');
+    const reason = 'the response exceeds the message limit of 10000 bytes';
     expect(answers).toEqual([{ type: 'unknown', reason }]);
   });
 
-  it('reads no further request of someone who does not read the answers', async () => {
+  it('deliver all responses when they exceed the send queue limit', async () => {
     const pair = await pairOf({ queueBytesMax: 100_000 });
     await openPair(pair);
     let arrived = 0;

@@ -1,83 +1,82 @@
-/**
- * What a user may set of the TCP transport, and what it is when nothing is set.
- */
+/** Options of the TCP transport, and their defaults. */
 import { messageBytesMaxDefault } from '../../wire/frame.js';
 import { handshakeMsDefault } from '../handshakeFormat.js';
 import { requestsMaxDefault } from '../pendingAnswers.js';
 import type { TlsSource } from './nodeTls.js';
 
-/** All may be left out. Sizes in bytes, times in ms. */
+/** Options of the TCP transport; all are optional. Sizes are in bytes, times in ms. */
 export interface TcpOptions {
-  /** Where to listen, as `host:port`. Default: the own address among `servers`. */
+  /** The address to listen on, as `host:port`. Default: this server's address in `servers`. */
   readonly listen?: string;
   /**
-   * Certificates: with them every connection is encrypted, and servers prove who they are. Default:
-   * none, and then only addresses of this machine can be listened on and dialed.
+   * Certificates for encrypting all connections and authenticating servers. Default: none, which
+   * restricts listening and dialing to loopback addresses.
    */
   readonly tls?: TlsSource;
   /**
-   * Without `tls`, other machines may be talked to in plain text: whoever reaches the port can read
-   * everything, and be any server. Default: false.
+   * Allows unencrypted connections with other machines when `tls` is not set. Anyone who can reach
+   * the port can then read all data and impersonate any server. Default: false.
    */
   readonly plainTextBeyondLoopback?: boolean;
   /**
-   * The secret of native clients, at most 1,024 bytes. Default: none; with `tls` clients then need
-   * a certificate, and without it anybody who reaches the port may be one.
+   * The secret that native clients must present, at most 1,024 bytes. Default: none; clients then
+   * need a certificate if `tls` is set, and are not authenticated otherwise.
    */
   readonly clientToken?: string;
-  /** The secret of native clients on other machines, where there is no `tls` or `clientToken`. */
+  /** The secret for native clients on other machines. Ignored if `tls` or `clientToken` is set. */
   readonly remoteClientToken?: string;
-  /** A connection whose handshake is not done after so long is closed. Default: 5,000. */
+  /** Timeout for the handshake. Default: 5,000. */
   readonly handshakeMs?: number;
-  /** A lost connection is dialed again after at least this. Default: 50. */
+  /** Minimum delay before redialing a lost connection. Default: 50. */
   readonly reconnectMinMs?: number;
-  /** And, after several failures, at most this. Default: 1,000. */
+  /** Maximum of that delay, which grows with repeated failures. Default: 1,000. */
   readonly reconnectMaxMs?: number;
-  /** A connection is dialed anew when its server has been silent so long. Default: 5,000. */
+  /** Timeout after which a link to an unresponsive server is redialed. Default: 5,000. */
   readonly silenceMs?: number;
   /**
-   * With so much unsent, messages are dropped, and requests answered *not done*; with so much of
-   * requests unanswered, no more are read. Default: 16 MiB a connection, twice the largest command.
+   * Per-connection limit on unsent bytes; beyond it, messages are dropped and requests get *not
+   * done*. Reading also pauses at this many bytes of pending requests. Default: 16 MiB, twice the
+   * largest command.
    */
   readonly queueBytesMax?: number;
-  /** Longest message that is sent or taken; the same on all servers. Default: 16 MiB. */
+  /** Maximum size of a message, sent or received. Must match on all servers. Default: 16 MiB. */
   readonly messageBytesMax?: number;
-  /** So many connections may be at their handshake; then the oldest is closed. Default: 256. */
+  /** Limit on unauthenticated connections. Beyond it, the oldest is closed. Default: 256. */
   readonly strangersMax?: number;
-  /** So many watches of one connection may wait; more are *not done*. Default: 4,096. */
+  /** Limit on pending watches per connection. Further ones get *not done*. Default: 4,096. */
   readonly watchesMax?: number;
   readonly forward?: {
-    /** So many requests of a stream may be unanswered; more are *not done*. Default: 65,536. */
+    /** Limit on pending requests per stream. Further ones get *not done*. Default: 65,536. */
     readonly requestsMax?: number;
-    /** So many streams of other servers may be open; more are refused. Default: 64. */
+    /** Limit on incoming streams from other servers. Further ones are rejected. Default: 64. */
     readonly connectionsMax?: number;
   };
   readonly client?: {
-    /** As for streams. Default: 4,096. */
+    /** Limit on pending requests per client. Further ones get *not done*. Default: 4,096. */
     readonly requestsMax?: number;
-    /** So many clients may be connected; more are refused. Default: 1,024. */
+    /** Limit on connected clients. Further ones are rejected. Default: 1,024. */
     readonly connectionsMax?: number;
-    /** As for servers, of one client. Default: 4 MiB. */
+    /** Like the top-level `queueBytesMax`, per client. Default: 4 MiB. */
     readonly queueBytesMax?: number;
-    /** For requests of all clients that have arrived in part. Default: 64 MiB. */
+    /** Memory limit for the partially received requests of all clients. Default: 64 MiB. */
     readonly unfinishedBytesMax?: number;
   };
 }
 
-/** What is bounded of one connection, at either end. */
+/** Limits that apply at both ends of any connection. */
 export interface ConnectionLimits {
   readonly handshakeMs: number;
   readonly queueBytesMax: number;
   readonly messageBytesMax: number;
 }
 
-/** What is bounded of connections that carry requests. */
+/** Limits for one kind of request connection. */
 export interface RequestLimits {
   readonly requestsMax: number;
   readonly connectionsMax: number;
 }
 
-/** The bounds of one transport, all of them set. */
+/** The limits of a transport, with all defaults applied. */
 export interface TcpLimits extends ConnectionLimits {
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
@@ -91,12 +90,12 @@ export interface TcpLimits extends ConnectionLimits {
   };
 }
 
-/** How many watches of one connection may wait. */
+/** Default limit on pending watches per connection. */
 export const watchesMaxDefault = 4_096;
 
 const mebibyte = 1024 * 1024;
 
-/** `options` where they say something, and the defaults where they do not. */
+/** Applies the defaults to `options`. */
 export function tcpLimits(options: TcpOptions): TcpLimits {
   const { forward = {}, client = {} } = options;
   return {

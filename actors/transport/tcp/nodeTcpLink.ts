@@ -1,9 +1,9 @@
 /**
- * The way of messages to one server over TCP: one connection, dialed anew for as long as it takes.
+ * Outgoing links for Raft messages: one connection to each peer, redialed with backoff.
  *
- * While it cannot be had, messages are dropped, as Raft allows: what a server has to say now
- * matters more than what it had to say then. While one is being dialed they wait for it, which
- * spares an election its first lost request.
+ * While a link is down, messages are dropped, which Raft tolerates; fresh messages matter more than
+ * stale ones. While it is being dialed, messages are buffered, so an election does not lose its
+ * first request.
  */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Message } from '../../../machines/messages.js';
@@ -14,27 +14,27 @@ import type { Connection } from './nodeTcpConnection.js';
 import type { TcpStation } from './nodeTcpContext.js';
 import { introduce } from './nodeTcpHandshake.js';
 
-/** Messages further apart than this part of the time of silence are no row. */
+/** A gap between sends longer than this fraction of `silenceMs` restarts the silence timeout. */
 const rowGap = 0.2;
 
-/** Where a server may be: the next one is tried when it is not there. */
+/** The candidate addresses of a server. After a failed dial, the next one is tried. */
 export type Places = readonly [Address, ...Address[]];
 
-/** Sends to one server, and keeps trying to reach it, until it is closed. */
+/** Sends messages to one server, and keeps reconnecting until it is closed. */
 export class TcpLink {
   readonly #station: TcpStation;
   readonly #to: ServerId;
   #places: Places;
-  /** Which of them is dialed. */
+  /** Index of the address being dialed. */
   #place = 0;
-  /** Dialing, or up; undefined while waiting for the next attempt. */
+  /** The connection, whether dialing or established. Undefined during backoff. */
   #connection: Connection | undefined;
   #isUp = false;
-  /** Whether the server has been heard from since this connection is up: it works both ways. */
+  /** Whether a message from the server has arrived since this connection was established. */
   #isProven = false;
   #retry: NodeJS.Timeout | undefined;
   #backOffMs: number;
-  /** Since when messages have gone out and none has come back, ms; and when the latest one went. */
+  /** Start of the current run of sends without a message from the server, in ms. */
   #unheardSinceMs: number | undefined;
   #sentMs = 0;
 
@@ -46,12 +46,12 @@ export class TcpLink {
     this.#dial();
   }
 
-  /** Where it is dialed. */
+  /** The address currently in use. */
   get address(): Address {
     return this.#places[this.#place]!;
   }
 
-  /** Sends at the end of this turn, or drops. */
+  /** Sends a message at the end of this tick, or drops it. */
   send(message: Message): void {
     const connection = this.#connection;
     if (connection === undefined || this.#isStale(connection)) return;
@@ -59,7 +59,9 @@ export class TcpLink {
     const isOvertaking = isUrgent(message, connection.waitingStandsOn);
     const bytesAhead = isOvertaking ? connection.urgentBytes : connection.unsentBytes;
     if (bytesAhead > queueBytesMax)
-      return this.#complain(`more than ${queueBytesMax} bytes wait for it; messages are dropped`);
+      return this.#complain(
+        `more than ${queueBytesMax} bytes are queued for it; messages are dropped`,
+      );
     const writer = isOvertaking
       ? connection.beginUrgentFrame()
       : connection.beginFrame(standsOn(message));
@@ -72,7 +74,7 @@ export class TcpLink {
       );
   }
 
-  /** The server has been heard from: it lives. */
+  /** Records that a message from the server arrived. */
   heard(): void {
     this.#unheardSinceMs = undefined;
     if (!this.#isUp || this.#isProven) return;
@@ -81,8 +83,8 @@ export class TcpLink {
   }
 
   /**
-   * Where it is from now on. If the first place is another one, it is dialed anew, and what was
-   * written for it and has not left is dropped.
+   * Updates the addresses. Redials, dropping unsent data, if the preferred address has changed or
+   * the current one was removed.
    */
   moveTo(places: Places): void {
     const place = places.findIndex((one) => isSame(one, this.address));
@@ -95,14 +97,14 @@ export class TcpLink {
     this.#dial();
   }
 
-  /** The server has just dialed us: it is worth trying now. */
+  /** Skips the remaining backoff, because the server has just connected to this one. */
   hurry(): void {
     if (this.#retry === undefined) return;
     clearTimeout(this.#retry);
     this.#dial();
   }
 
-  /** Ends its connection, and dials no more. */
+  /** Closes the connection and stops redialing. */
   close(): void {
     clearTimeout(this.#retry);
     this.#retry = undefined;
@@ -126,7 +128,7 @@ export class TcpLink {
       this.#isUp = true;
       this.#backOffMs = this.#station.limits.reconnectMinMs;
       connection.user = {
-        frame: () => connection.close('it sent a frame on a connection that is ours to send on'),
+        frame: () => connection.close('it sent a frame on a send-only connection'),
         ended: (reason) => this.#lost(connection, reason),
       };
     });
@@ -140,31 +142,31 @@ export class TcpLink {
     this.#connection = undefined;
     this.#isUp = false;
     this.#isProven = false;
-    // What it refuses us for, it may be refused for here: that is one line, and not two.
+    // Report a rejection verbatim, so that it is deduplicated against the same local reason.
     const isRefusal = reason.startsWith(refusesUs);
     this.#complain(isRefusal ? reason : `${what} ${host}:${port}: ${reason}; trying again`);
     const { reconnectMinMs, reconnectMaxMs } = this.#station.limits;
-    // Drawn at random, or servers that lost each other at one moment would meet again and again.
+    // Jitter keeps servers that disconnected at the same time from redialing in lockstep.
     const waitMs = reconnectMinMs + Math.random() * (this.#backOffMs - reconnectMinMs);
     this.#backOffMs = Math.min(reconnectMaxMs, this.#backOffMs * 2);
     this.#retry = setTimeout(() => this.#dial(), waitMs);
   }
 
   /**
-   * Whether nothing has come back for so long that the connection must be given up. A cut cable or
-   * a machine without power breaks no connection: TCP would go on repeating itself for minutes
-   * after the server is back.
+   * Closes the connection and returns true if sends have gone without any message from the server
+   * for `silenceMs`. A cut cable or a power failure closes no socket, and TCP's retransmission
+   * backoff would last for minutes after the server is back.
    */
   #isStale(connection: Connection): boolean {
     if (!this.#isUp) return false;
     const { silenceMs } = this.#station.limits;
     const nowMs = performance.now();
-    // Not every message is answered (a vote that stickiness ignores): only a row of them tells.
+    // Some messages get no response, such as ignored vote requests, so only a run of them counts.
     const isRow = nowMs - this.#sentMs < silenceMs * rowGap;
     if (!isRow || this.#unheardSinceMs === undefined) this.#unheardSinceMs = nowMs;
     this.#sentMs = nowMs;
     if (nowMs - this.#unheardSinceMs < silenceMs) return false;
-    connection.close(`nothing was heard from it for ${silenceMs} ms`);
+    connection.close(`no message received for ${silenceMs} ms`);
     return true;
   }
 
@@ -177,15 +179,15 @@ function isSame(one: Address, other: Address): boolean {
   return one.host === other.host && one.port === other.port;
 }
 
-/** After which entry of the log a message has to arrive to be of use. */
+/** Returns the log index that the receiver must have reached for `message` to be useful. */
 function standsOn(message: Message): number {
   if (message.type === 'AppendEntriesRequest') return message.prevLogIndex;
   return message.type === 'InstallSnapshotRequest' ? message.base.index : 0;
 }
 
 /**
- * Whether a message may overtake those that carry entries and pieces of snapshots. A heartbeat may
- * not that stands on entries which still wait: it would be refused, and they sent twice.
+ * Whether a message may overtake queued entries and snapshot chunks. A heartbeat must not overtake
+ * entries that it depends on: it would be rejected, and the entries resent.
  */
 function isUrgent(message: Message, waitingStandsOn: number): boolean {
   if (message.type === 'InstallSnapshotRequest') return false;

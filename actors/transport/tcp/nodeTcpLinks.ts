@@ -7,10 +7,10 @@ import { type Address, notAnAddress, parseAddress } from '../address.js';
 import type { TcpStation } from './nodeTcpContext.js';
 import { TcpLink } from './nodeTcpLink.js';
 
-/** Why nothing may be said at such an address; undefined if it may. */
+/** Returns an error message if the address must not be dialed. */
 export type AddressFlaw = (whose: string, address: Address) => string | undefined;
 
-/** The links, by server. */
+/** The links of one transport, by server id. Kept in sync with the membership. */
 export class TcpLinks {
   readonly #station: TcpStation;
   readonly #ownId: ServerId;
@@ -28,8 +28,8 @@ export class TcpLinks {
   }
 
   /**
-   * Ends all connections with those that may not stay, and dials those that are to be reached and
-   * are not, or are elsewhere now. Nothing else is touched.
+   * Disconnects servers that are no longer allowed, and dials new members and changed addresses.
+   * Other links are untouched.
    */
   follow(): void {
     const { known } = this.#station.handshake;
@@ -42,7 +42,7 @@ export class TcpLinks {
     for (const id of known.servers) this.#reach(id);
   }
 
-  /** It has just dialed us, and may have said where it is: it is worth trying now. */
+  /** Called when a server has connected to this one: updates its address and skips any backoff. */
   calledBy(id: ServerId): TcpLink | undefined {
     this.#reach(id);
     const link = this.#links.get(id);
@@ -65,7 +65,7 @@ export class TcpLinks {
     else link.moveTo([first, ...others]);
   }
 
-  /** What cannot be dialed is said, and changes nothing. */
+  /** Parses and validates an address. Reports an invalid one, and returns undefined for it. */
   #checked(id: ServerId, text: string): Address | undefined {
     const whose = `of server ${id}`;
     const address = parseAddress(text);

@@ -1,5 +1,6 @@
 /**
- * Where a TCP transport is dialed: who may come in, and what for.
+ * The listening socket of a TCP transport: accepts connections, limits their number, and runs their
+ * handshakes.
  */
 import { createServer, type Server, type Socket } from 'node:net';
 import {
@@ -17,12 +18,12 @@ import { connectionError, listenError } from './nodeTcpError.js';
 import { receive, type Visit } from './nodeTcpHandshake.js';
 import { TcpStrangers } from './nodeTcpStrangers.js';
 
-/** What a listener does with those it lets in, by what they have come for. */
+/** The handlers of accepted connections, by connection kind. */
 export type Visitors = Readonly<
   Record<ConnectionKind, (connection: Connection, from: ServerId) => void>
 >;
 
-/** Takes connections, and hands on those whose handshake was accepted. */
+/** Accepts connections, and passes on those whose handshake succeeds. */
 export class TcpListener {
   readonly #station: TcpStation;
   readonly #visitors: Visitors;
@@ -35,12 +36,14 @@ export class TcpListener {
     this.#visitors = visitors;
     const { strangersMax } = station.limits;
     this.#strangers = new TcpStrangers(strangersMax, () =>
-      this.#complain(`${strangersMax} connections are at their handshake; the oldest is closed`),
+      this.#complain(
+        `${strangersMax} connections have not finished their handshake; closing the oldest`,
+      ),
     );
     this.#server = station.credentials === undefined ? this.#plainServer() : this.#tlsServer();
   }
 
-  /** Answers once: with undefined when it listens, or with one line that says why it cannot. */
+  /** Starts listening. Calls back once, with a one-line error on failure. */
   open(address: Address, done: (error: Error | undefined) => void): void {
     const server = this.#server;
     const failed = (error: NodeJS.ErrnoException) => done(listenError(error, address));
@@ -52,7 +55,7 @@ export class TcpListener {
     });
   }
 
-  /** Answers when it no longer listens, and all that came in is gone. */
+  /** Stops listening, and calls back once all accepted sockets are closed. */
   close(done: () => void): void {
     if (this.#server.listening) this.#server.close(() => done());
     else done();
@@ -74,7 +77,7 @@ export class TcpListener {
       (socket) => this.#welcome(socket, credentials.proofOf(socket)),
     );
     let { edition } = credentials;
-    // Ahead of the server's own, so that it takes up this very connection with what is new.
+    // Runs before the TLS server's own listener, so this connection gets renewed certificates.
     server.prependListener('connection', (socket) => {
       socket.on('error', () => {});
       this.#station.keep(socket);
@@ -102,7 +105,7 @@ export class TcpListener {
       const { refusals, handshake } = this.#station;
       if (hello !== undefined && objection === undefined)
         return this.#admit(socket, connection, hello);
-      // What a name is worth that somebody merely claims: where there are certificates, nothing.
+      // Do not attribute the error to a claimed server id if the certificate is invalid.
       const name = proof.flaw === undefined ? hello?.serverId : undefined;
       const isKnown = name !== undefined && handshake.known.addressesOf(name).length > 0;
       refusals.add(isKnown ? name : remoteHost, objection!);
@@ -117,13 +120,13 @@ export class TcpListener {
     this.#visitors[kind](connection, serverId);
   }
 
-  /** A server has one connection for its messages, and takes its own place: those have no limit. */
+  /** Raft connections are not limited, since a server's new connection replaces its old one. */
   #isFull({ kind }: Hello): string | undefined {
     if (kind === 'raft') return undefined;
     const { connectionsMax } = this.#station.limits[kind];
     return this.#open[kind] < connectionsMax
       ? undefined
-      : `${connectionsMax} ${kind} connections are open here, the most; try another server`;
+      : `${connectionsMax} ${kind} connections are open, which is the limit; try another server`;
   }
 
   #complain(reason: string): void {

@@ -7,10 +7,10 @@ import type { Newcomer, Transport } from '../transport.js';
 import type { TcpStation } from './nodeTcpContext.js';
 import { introduce } from './nodeTcpHandshake.js';
 
-/** How a meeting ends. */
+/** The callback of `Transport.meet`. */
 export type MeetingDone = Parameters<NonNullable<Transport['meet']>>[2];
 
-/** Answers once, in the time of a handshake. */
+/** Shakes hands with a server that is to be added, and disconnects. Calls back once. */
 export function meetServer(
   station: TcpStation,
   serverId: ServerId,
@@ -30,7 +30,7 @@ export function meetServer(
   });
 }
 
-/** The system says in a code why there is no connection. */
+/** Whether `text` is a system error code, such as ECONNREFUSED. */
 function isCode(text: string): boolean {
   return /^[A-Z_]+$/u.test(text);
 }

@@ -1,6 +1,4 @@
-/**
- * What the tests of the TCP transport begin with: a pair of transports on free ports.
- */
+/** Helpers for TCP transport tests: a pair of transports on free ports. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { stopped, type TransportPair } from '../../../testing/contracts/transportPair.js';
@@ -9,33 +7,33 @@ import type { Transport, TransportNotice, TransportOptions } from '../transport.
 import type { TcpOptions } from './nodeTcpLimits.js';
 import { tcpTransport } from './nodeTcpTransport.js';
 
-/** Where everything here listens. */
+/** The host on which all test servers listen. */
 export const loopback = '127.0.0.1';
 
-/** A bare server, once it listens. */
+/** Starts a plain TCP server, and resolves once it is listening. */
 export function listening(welcome: (socket: Socket) => void, port = 0): Promise<Server> {
   const server = createServer(welcome);
   return new Promise((resolve) => server.listen(port, loopback, () => resolve(server)));
 }
 
-/** Where a listening server listens. */
+/** Returns the port of a listening server. */
 export function portOf(server: Server): number {
   return (server.address() as { port: number }).port;
 }
 
-/** Stops a bare server; its sockets must be destroyed besides. */
+/** Stops a plain TCP server. The caller must destroy its sockets. */
 export function closed(server: Server): Promise<void> {
   return new Promise((resolve) => server.close(() => resolve()));
 }
 
-/** A pair that knows its ports, and can be joined by more transports. */
+/** A pair of TCP transports with their ports. */
 export interface TcpPair extends TransportPair {
   readonly ports: { readonly a: number; readonly b: number };
-  /** Another transport that this pair closes with its own. */
+  /** Creates an additional transport, which is closed with the pair. */
   readonly another: (options?: TcpOptions) => Transport;
 }
 
-/** Two transports on free ports. */
+/** Creates two transports on free ports. */
 export async function tcpPair(a: TcpOptions = {}, b: TcpOptions = a): Promise<TcpPair> {
   const [portA, portB] = (await freePorts(2)) as [number, number];
   const servers = { a: `${loopback}:${portA}`, b: `${loopback}:${portB}` };
@@ -61,21 +59,21 @@ export async function tcpPair(a: TcpOptions = {}, b: TcpOptions = a): Promise<Tc
   };
 }
 
-/** A pair that is closed when the test is over. */
+/** Like `tcpPair`, but closes the pair when the test finishes. */
 export async function pairOf(a?: TcpOptions, b?: TcpOptions): Promise<TcpPair> {
   const pair = await tcpPair(a, b);
   onTestFinished(() => pair.close());
   return pair;
 }
 
-/** All notices from now on, in a list that grows. */
+/** Returns a live array that collects all further notices. */
 export function noticesOf(transport: Transport): TransportNotice[] {
   const notices: TransportNotice[] = [];
   transport.notices$.subscribe((notice) => notices.push(notice));
   return notices;
 }
 
-/** What was refused, a line each. */
+/** Returns the reasons of the `refused` notices, one per line. */
 export function reasonsOf(notices: readonly TransportNotice[]): string {
   return notices.map((notice) => (notice.type === 'refused' ? notice.reason : '')).join('\n');
 }

@@ -1,6 +1,6 @@
 /**
- * Those whom the tests of the TCP transport let loose on it: a stranger who sends any bytes, and a
- * server that lets everybody in and never says a word.
+ * Misbehaving peers for TCP transport tests: a raw client that sends arbitrary bytes, and a server
+ * that accepts every handshake and then stays silent.
  */
 import { connect, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
@@ -13,7 +13,7 @@ import type { TcpOptions } from './nodeTcpLimits.js';
 import { closed, listening, loopback, pairOf, type TcpPair } from './nodeTcpPair.fixture.js';
 import type { TlsOptions } from './nodeTls.js';
 
-/** One frame around what `write` writes. */
+/** Returns a frame whose body is produced by `write`. */
 export function frame(write: (writer: ByteWriter) => void): Uint8Array {
   const writer = new ByteWriter();
   const start = beginFrame(writer);
@@ -22,7 +22,7 @@ export function frame(write: (writer: ByteWriter) => void): Uint8Array {
   return writer.finish();
 }
 
-/** What server b says when it dials server a of the pair, unless told otherwise. */
+/** Returns the hello frame that server b sends to server a, with `overrides` applied. */
 export function helloFrame(changes: Partial<Hello> = {}): Uint8Array {
   const versions = { lowestVersion: 1, highestVersion: 1, recoveryEpoch: 0, featureLevel: 1 };
   const names = { clusterId: 'contract', serverId: 'b', storeId: 'store of b', receiverId: 'a' };
@@ -31,15 +31,15 @@ export function helloFrame(changes: Partial<Hello> = {}): Uint8Array {
   return frame((writer) => encodeHello(writer, hello));
 }
 
-/** Somebody who dials and sends bytes; what comes back is cut into frames. */
+/** A client that sends raw bytes and collects the frames that it receives. */
 export class Stranger {
   readonly socket: Socket;
   readonly frames: Uint8Array[] = [];
   isClosed = false;
-  /** The serial number of the certificate that it was shown. */
+  /** Serial number of the server's certificate. */
   peer: string | undefined;
 
-  /** With `tls` it believes whoever answers. */
+  /** With `tls`, the server's certificate is not verified. */
   constructor(port: number, tls?: TlsOptions) {
     const reader = new FrameReader();
     if (tls === undefined) this.socket = connect(port, loopback);
@@ -62,13 +62,13 @@ export class Stranger {
   }
 }
 
-/** A server that listens and never speaks. */
+/** A server that completes handshakes and then sends nothing. */
 export interface MuteServer {
   readonly server: Server;
   readonly sockets: Socket[];
 }
 
-/** Listens as server b, lets everybody in, and says nothing more. */
+/** Listens as server b, accepts every handshake, and then sends nothing. */
 export async function muteServer(
   pair: TcpPair,
   onFrame: FrameHandler = () => {},
@@ -102,7 +102,7 @@ export async function muteServer(
   return { server, sockets };
 }
 
-/** Listens with a certificate, and counts the bytes that it hears. */
+/** Starts a TLS server that counts the bytes it receives. */
 export async function listeningWith(tls: TlsOptions, port: number): Promise<{ heard: number }> {
   const listener = { heard: 0 };
   const sockets: Socket[] = [];
@@ -122,7 +122,7 @@ export async function listeningWith(tls: TlsOptions, port: number): Promise<{ he
   return listener;
 }
 
-/** An open pair that talks; whatever a stranger does to a, it must go on talking. */
+/** Returns a connected pair, and collects the rejection reasons of server a. */
 export async function talkingPair(
   options: TcpOptions = {},
 ): Promise<TcpPair & { reasons: string[] }> {
@@ -136,14 +136,14 @@ export async function talkingPair(
   return { ...pair, reasons };
 }
 
-/** A stranger is closed, and the pair does not mind. */
+/** Waits until the raw client is disconnected, and checks that the pair still communicates. */
 export async function closesAndTalksOn(pair: TcpPair, stranger: Stranger): Promise<void> {
-  await eventually(() => stranger.isClosed, 'the stranger is closed');
+  await eventually(() => stranger.isClosed, 'the raw client is disconnected');
   await converse(pair.b, 'b', pair.a, 'a');
   await converse(pair.a, 'a', pair.b, 'b');
 }
 
-/** The same bytes in every run (xorshift32). */
+/** Returns deterministic pseudo-random bytes (xorshift32). */
 export function randomBytes(length: number, seed: number): Uint8Array<ArrayBuffer> {
   let state = seed;
   return Uint8Array.from({ length }, () => {

@@ -4,14 +4,17 @@
  */
 import type { Socket } from 'node:net';
 
-/** In the order of their coming. */
+/**
+ * Connections that have not completed their handshake. At the limit the oldest is evicted, so that
+ * many slow connections cannot lock servers out.
+ */
 export class TcpStrangers {
   readonly #countMax: number;
   readonly #crowded: () => void;
-  /** By address and port: with TLS two sockets stand for one connection. */
+  /** Oldest first. Keyed by remote address and port, since a TLS connection has two sockets. */
   readonly #sockets = new Map<string, Socket>();
 
-  /** `crowded` is called each time that one has to go. */
+  /** `onEvict` is called for each evicted connection. */
   constructor(countMax: number, crowded: () => void) {
     this.#countMax = countMax;
     this.#crowded = crowded;
@@ -30,7 +33,7 @@ export class TcpStrangers {
     this.#crowded();
   }
 
-  /** It has said who it is. */
+  /** Stops tracking a connection whose handshake succeeded. */
   remove(socket: Socket): void {
     this.#sockets.delete(nameOf(socket));
   }

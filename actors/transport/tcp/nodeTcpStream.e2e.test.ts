@@ -28,7 +28,7 @@ describe('a valid stream', () => {
   } as const;
   const kinds = Object.keys(streams) as (keyof typeof streams)[];
 
-  it.each(kinds)('of kind %s harms nobody, wherever it is cut off or altered', async (kind) => {
+  it.each(kinds)('of kind %s does no harm when it is truncated or corrupted', async (kind) => {
     const pair = await talkingPair({ handshakeMs: 100 });
     const whole = Uint8Array.from(streams[kind].flatMap((part) => [...part]));
     const strangers: Stranger[] = [];
@@ -39,7 +39,10 @@ describe('a valid stream', () => {
       altered.socket.end(whole.with(at, whole[at]! ^ (1 << (at % 8))));
       strangers.push(cut, altered);
     }
-    await eventually(() => strangers.every(({ isClosed }) => isClosed), 'all are closed');
+    await eventually(
+      () => strangers.every(({ isClosed }) => isClosed),
+      'all connections are closed',
+    );
     await converse(pair.b, 'b', pair.a, 'a');
     await converse(pair.a, 'a', pair.b, 'b');
   });
@@ -53,18 +56,18 @@ describe('a valid stream', () => {
     ['a request for a term on a client connection', [streams.client[0], request(3)]],
     ['a fragment before the handshake', [Uint8Array.of(1, 0, 0, 1, 7)]],
     ['the empty fragment', [streams.raft[0], Uint8Array.of(0, 0, 0, 1)]],
-    ['a part that there is not', [streams.raft[0], Uint8Array.of(1, 0, 0, 3, 7)]],
-    ['the last fragment of garbage', [streams.raft[0], Uint8Array.of(1, 0, 0, 2, 7)]],
+    ['an unknown frame kind', [streams.raft[0], Uint8Array.of(1, 0, 0, 3, 7)]],
+    ['a final fragment of garbage', [streams.raft[0], Uint8Array.of(1, 0, 0, 2, 7)]],
   ];
-  it.each(wrong)('is refused, in one line, with %s', async (_, parts) => {
+  it.each(wrong)('is closed with one error message after %s', async (_, parts) => {
     const pair = await talkingPair();
     const taken: unknown[] = [];
     pair.a.forwarded$.subscribe((arrived) => taken.push(arrived));
     pair.a.clients$.subscribe((arrived) => taken.push(arrived));
     const stranger = new Stranger(pair.ports.a);
     for (const part of parts) stranger.send(part);
-    await eventually(() => stranger.isClosed, 'the stranger is closed');
-    await eventually(() => pair.reasons.some((r) => r.includes('cannot be read')), 'a says so');
+    await eventually(() => stranger.isClosed, 'the raw client is disconnected');
+    await eventually(() => pair.reasons.some((r) => r.includes('cannot be read')), 'a reports it');
     expect(pair.reasons.filter((reason) => reason.includes('cannot be read'))).toHaveLength(1);
     expect(taken).toEqual([]);
     await closesAndTalksOn(pair, stranger);

@@ -22,7 +22,7 @@ import { muteServer } from './nodeTcpStranger.fixture.js';
 
 const openOf = (kind: RegExp): number =>
   process.getActiveResourcesInfo().filter((name) => kind.test(name)).length;
-/** Of other files, which have run in this process. */
+/** Sockets left by other test files that ran in this process. */
 const socketsAtFirst = openOf(/TCP/);
 
 describe('tcpTransport, as a transport', () => {
@@ -30,7 +30,7 @@ describe('tcpTransport, as a transport', () => {
 });
 
 describe('opening and closing', () => {
-  it('answers one clear line when the port is taken, and opens once it is free', async () => {
+  it('reports a port in use, and opens once the port is free', async () => {
     const { a, ports, options } = await pairOf();
     const other = await listening(() => {}, ports.a);
     const error: NodeJS.ErrnoException = await opened(a, options('a')).catch((reason) => reason);
@@ -43,7 +43,7 @@ describe('opening and closing', () => {
     await opened(a, options('a'));
   });
 
-  it('answers one clear line for an address that is none', async () => {
+  it('reports an invalid address', async () => {
     const { a, options } = await pairOf();
     const servers = { ...options('a').servers, b: 'localhost' };
     await expect(opened(a, { ...options('a'), servers })).rejects.toThrow(
@@ -51,7 +51,7 @@ describe('opening and closing', () => {
     );
   });
 
-  it('listens where it is told, and not at its own address', async () => {
+  it('listens on the listen option instead of its own address', async () => {
     const { ports, options, another, b } = await pairOf();
     const a = another({ listen: `${loopback}:${ports.b}` });
     await opened(a, options('a'));
@@ -59,8 +59,11 @@ describe('opening and closing', () => {
   });
 
   it('leaves no socket and no timer behind', async () => {
-    // The sockets of the tests before this one may take a turn of the loop to go.
-    await eventually(() => openOf(/TCP/) <= socketsAtFirst, 'nothing of theirs is open');
+    // Sockets of earlier tests may need an event-loop tick to close.
+    await eventually(
+      () => openOf(/TCP/) <= socketsAtFirst,
+      'the sockets of earlier tests are closed',
+    );
     const before = openOf(/TCP|Timeout/);
     const pair = await tcpPair();
     const notices = noticesOf(pair.a);
@@ -76,7 +79,7 @@ describe('opening and closing', () => {
 });
 
 describe('reconnecting', () => {
-  it('finds a server that was restarted, in both directions', async () => {
+  it('reconnects to a restarted server, in both directions', async () => {
     const pair = await pairOf({ reconnectMinMs: 1, reconnectMaxMs: 10 });
     await openPair(pair);
     await converse(pair.a, 'a', pair.b, 'b');
@@ -90,7 +93,7 @@ describe('reconnecting', () => {
     }
   });
 
-  it('dials at once a server that has dialed it', async () => {
+  it('skips the backoff when the server connects first', async () => {
     const pair = await pairOf({ reconnectMinMs: 3_600_000, reconnectMaxMs: 3_600_000 });
     const notices = noticesOf(pair.a);
     await opened(pair.a, pair.options('a'));
@@ -99,7 +102,7 @@ describe('reconnecting', () => {
     await converse(pair.a, 'a', pair.b, 'b');
   });
 
-  it('says once that a server cannot be reached, however often it tries', async () => {
+  it('reports an unreachable server once, however often it redials', async () => {
     const pair = await pairOf({ reconnectMinMs: 1, reconnectMaxMs: 1 });
     const notices = noticesOf(pair.a);
     let dialed = 0;
@@ -116,7 +119,7 @@ describe('reconnecting', () => {
     );
   });
 
-  it('gives up a connection on which nothing comes back', async () => {
+  it('redials a connection on which no message arrives', async () => {
     const pair = await pairOf({ silenceMs: 20, reconnectMinMs: 1 });
     const mute = await muteServer(pair);
     await opened(pair.a, pair.options('a'));
@@ -126,7 +129,7 @@ describe('reconnecting', () => {
     }, 'it dials again, and again');
   });
 
-  it('keeps a connection on which a message went unanswered long ago', async () => {
+  it('keeps a connection after isolated messages without a response', async () => {
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
     const pair = await pairOf({ silenceMs: 5_000 });
@@ -141,13 +144,13 @@ describe('reconnecting', () => {
     expect(mute.sockets).toHaveLength(1);
   });
 
-  it('names both servers when another one answers at an address', async () => {
+  it('names both servers when the wrong one is listening at an address', async () => {
     const pair = await pairOf();
     const { a, b, options } = pair;
     const servers = { ...options('a').servers, c: `${loopback}:${pair.ports.b}` };
     const notices = noticesOf(a);
     await opened(b, options('b'));
     await opened(a, { ...options('a'), servers });
-    await eventually(() => reasonsOf(notices).includes('this is "b", not "c"'), 'a is told');
+    await eventually(() => reasonsOf(notices).includes('a reports the mismatch'), 'a is told');
   });
 });

@@ -1,9 +1,8 @@
 /**
- * The transport over TCP, for servers that are processes.
+ * The TCP transport. See `../transport.ts` for an overview, and `docs/wire.md` for the protocol.
  *
- * Each server dials each other one, and sends its messages on the connection that it dialed: so a
- * link has one direction, one sender and one order. Forward streams have connections of their own.
- * `docs/wire.md` has the bytes.
+ * Each server dials every other server and sends its messages on that connection, so a link has one
+ * direction and one order. Forward streams use separate connections.
  */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Message } from '../../../machines/messages.js';
@@ -34,10 +33,7 @@ import { TcpListener } from './nodeTcpListener.js';
 import { type MeetingDone, meetServer } from './nodeTcpMeeting.js';
 import { TlsCredentials } from './nodeTls.js';
 
-/**
- * A transport over TCP. Nothing is listening or dialed before `open`, which also answers what is
- * wrong with these options.
- */
+/** Creates a TCP transport. It does no I/O until `open`, which also reports invalid options. */
 export function tcpTransport(options: TcpOptions = {}): Transport {
   return new TcpTransport(options);
 }
@@ -72,7 +68,8 @@ class TcpTransport implements Transport {
   }
 
   open(options: TransportOptions, done: (error: Error | undefined) => void): void {
-    if (this.#state !== 'new') return fail(done, 'a transport is opened once; make another');
+    if (this.#state !== 'new')
+      return fail(done, 'a transport can be opened only once; create another');
     const places: [string, Address][] = [];
     for (const [id, text] of Object.entries(options.servers)) {
       const address = parseAddress(text);
@@ -88,7 +85,7 @@ class TcpTransport implements Transport {
 
   send(to: ServerId, group: number, message: Message): void {
     if (group === 0) return this.#links?.get(to)?.send(message);
-    this.#station?.refusals.add(to, `nothing but group 0 is carried, not group ${group}`);
+    this.#station?.refusals.add(to, `only group 0 is supported, not group ${group}`);
   }
 
   forward(to: ServerId, term: number): ForwardStream {
@@ -123,7 +120,7 @@ class TcpTransport implements Transport {
     else this.#state = 'closing';
   }
 
-  /** Nothing listens before it is clear that what is said there is protected as it should be. */
+  /** Validates the security options, and only then starts listening. */
   #secure(
     options: TransportOptions,
     places: readonly [string, Address][],
@@ -169,7 +166,7 @@ class TcpTransport implements Transport {
       done(
         error ?? (this.#state === 'open' ? undefined : new Error('closed while it was opening')),
       );
-      // Whoever has a log has said by now whom it names: nobody else is dialed.
+      // The callback may have set the membership from the log, so dial only after it has run.
       if (this.#state === 'open') this.#links!.follow();
     });
   }
@@ -216,7 +213,7 @@ class TcpTransport implements Transport {
         this.endings$.next(from);
       },
     };
-    // Whoever dials anew has given up the connection before, even if we have not seen it end.
+    // A peer that redials has abandoned its previous connection, even if that still looks open.
     const before = this.#incoming.get(from);
     this.#incoming.set(from, connection);
     if (before !== undefined) this.#replace(from, before, connection);
@@ -225,7 +222,7 @@ class TcpTransport implements Transport {
   #replace(from: ServerId, before: Connection, { remoteHost }: Connection): void {
     const twins = this.#twins.replaced(from, before.remoteHost, remoteHost, performance.now());
     if (twins !== undefined) this.#station!.refusals.add(from, twins);
-    before.close('dialed anew');
+    before.close('replaced by a new connection');
   }
 
   #shut(): void {
@@ -245,7 +242,7 @@ class TcpTransport implements Transport {
     for (const done of this.#whenClosed.splice(0)) done();
   }
 
-  /** Why nothing may be said there; undefined if it may. */
+  /** Returns an error message if the address must not be used without TLS. */
   #flawOf(whose: string, address: Address): string | undefined {
     return plainTextFlaw(this.#options, [[whose, address]]);
   }

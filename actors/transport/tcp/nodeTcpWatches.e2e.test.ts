@@ -1,4 +1,4 @@
-/** Tests of watches over TCP: they wait for long, and nothing else has to wait for them. */
+/** Tests of watches over TCP: long polls that must not delay other requests. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { asked, eventually, openPair } from '../../../testing/contracts/transportPair.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
@@ -27,7 +27,7 @@ function clientOf(port: number, options: Partial<TcpClientOptions> = {}) {
   return { ask, close, reasons };
 }
 
-/** Lets watches wait, and answers everything else. */
+/** Keeps watches pending, and echoes all other requests. */
 function holding({ clients$ }: Transport): Forwarded[] {
   const held: Forwarded[] = [];
   clients$.subscribe((request) => {
@@ -38,7 +38,7 @@ function holding({ clients$ }: Transport): Forwarded[] {
 }
 
 describe('watches', () => {
-  it('that wait are not among the requests that may wait, nor do they keep any back', async () => {
+  it('do not count towards the request limits, and do not block other requests', async () => {
     const pair = await pairOf({ client: { requestsMax: 1, queueBytesMax: 1_000 } });
     await openPair(pair);
     const held = holding(pair.a);
@@ -53,7 +53,7 @@ describe('watches', () => {
   it.each([
     ['the client', { watchesMax: 2 }, {}],
     ['the server', {}, { watchesMax: 2 }],
-  ])('are as many as %s allows; one more is refused, and says what to do', async (_, own, its) => {
+  ])('are limited by %s, with a remedy in the rejection', async (_, own, its) => {
     const pair = await pairOf(its);
     await openPair(pair);
     const held = holding(pair.a);
@@ -72,7 +72,7 @@ describe('watches', () => {
     await eventually(() => held.length === 3, 'there is room again');
   });
 
-  it('are bounded in bytes at a server, too', async () => {
+  it('are also limited in bytes by the server', async () => {
     const pair = await pairOf({ client: { queueBytesMax: 1_000 } });
     await openPair(pair);
     holding(pair.a);
@@ -82,14 +82,14 @@ describe('watches', () => {
     expect(answers).toMatchObject([[], [{ type: 'notDone' }]]);
   });
 
-  it('of one that does not read their answers are not done, beyond a bound', async () => {
+  it('get not done once the client has too many unread responses', async () => {
     const pair = await pairOf({ client: { queueBytesMax: 100_000 } });
     await openPair(pair);
     const held = holding(pair.a);
     const { ask } = clientOf(pair.ports.a);
     const answers = Array.from({ length: 10 }, () => ask('watch'));
     await eventually(() => held.length === 10, 'they arrive');
-    // All within one turn, in which nothing can be read.
+    // Respond within one tick, so the client cannot read in between.
     for (const one of held) one.answer({ type: 'done', index: 1, bytes: new Uint8Array(50_000) });
     await eventually(() => answers.every((one) => one.length === 1), 'all are answered');
     const types = answers.map(([one]) => one!.type);
@@ -97,7 +97,7 @@ describe('watches', () => {
     expect(new Set(types.slice(2))).toEqual(new Set(['notDone']));
   });
 
-  it('end with their connection, which the server is told', async () => {
+  it('notify the server when their connection ends', async () => {
     const pair = await pairOf();
     await openPair(pair);
     const held = holding(pair.a);
@@ -109,30 +109,30 @@ describe('watches', () => {
     for (const one of held) one.whenGone(() => gone++);
     echo(held[0]!);
     await close();
-    await eventually(() => gone > 0, 'it is told');
+    await eventually(() => gone > 0, 'the server is notified');
     expect(gone).toBe(1);
   });
 });
 
-describe('a server that says nothing', () => {
-  it('is given more time for watches than for anything else', async () => {
+describe('a silent server', () => {
+  it('gets a longer timeout for watches than for other requests', async () => {
     const pair = await pairOf();
     const mute = await muteServer(pair);
     const { ask, reasons } = clientOf(pair.ports.b, { silenceMs: 30, watchHoldMs: 90 });
     let first = ask('watch');
     await eventually(() => {
-      // Its time was over before the server had let us in.
+      // The timeout expired during the handshake.
       if (first[0]?.type === 'notDone') first = ask('watch');
       return first[0]?.type === 'unknown';
     }, 'the watch is given up');
-    expect(reasons.join()).toContain('without any answer for 120 ms');
+    expect(reasons.join()).toContain('no response to pending requests for 120 ms');
     const [watch, command] = [ask('watch'), ask('command')];
     await eventually(() => watch.length === 1 && command.length === 1, 'both are given up');
-    expect(reasons.join()).toContain('without any answer for 30 ms');
-    await eventually(() => mute.sockets.length > 1, 'it has dialed anew');
+    expect(reasons.join()).toContain('no response to pending requests for 30 ms');
+    await eventually(() => mute.sockets.length > 1, 'the client has redialed');
   });
 
-  it('is given up for a command that was asked while watches wait', async () => {
+  it('gets the shorter timeout once a command is sent while watches are pending', async () => {
     const pair = await pairOf();
     const frames: number[] = [];
     await muteServer(pair, (body) => void frames.push(body[1]!));
@@ -141,6 +141,6 @@ describe('a server that says nothing', () => {
     await eventually(() => frames.length === 1, 'the watch arrives');
     const command = ask('command');
     await eventually(() => command.length === 1, 'the command is given up');
-    expect(reasons.join()).toContain('without any answer for 30 ms');
+    expect(reasons.join()).toContain('no response to pending requests for 30 ms');
   });
 });

@@ -27,7 +27,7 @@ import { authority, type Claims } from './nodeTlsCertificates.fixture.js';
 
 const ca = authority('the servers');
 const clientCa = authority('the clients');
-const elsewhere = authority('somebody else');
+const elsewhere = authority('another CA');
 
 function serverTls(id: string, from = ca, claims: Claims = {}): TlsOptions {
   const uris = [certificateName('contract', id)];
@@ -37,7 +37,7 @@ function serverTls(id: string, from = ca, claims: Claims = {}): TlsOptions {
 const [tlsOfA, tlsOfB] = [{ tls: serverTls('a') }, { tls: serverTls('b') }];
 
 describe('tcpTransport with TLS, as a transport', () => {
-  // Some facts are about a server that believes to be of another cluster.
+  // Some contract tests open a server under another cluster id.
   const clusters = ['contract', 'another'];
   const certifiedTwice = (id: string) => ({
     tls: serverTls(id, ca, { uris: clusters.map((cluster) => certificateName(cluster, id)) }),
@@ -65,12 +65,12 @@ describe('a server', () => {
       serverTls('b', clientCa),
       /not signed by the CA of the serv/,
     ],
-    ['one that has ended', serverTls('b', ca, { years: [2000, 2001] }), /CERT_HAS_EXPIRED/],
-    ['one that has not begun', serverTls('b', ca, { years: [2098, 2099] }), /NOT_YET_VALID/],
+    ['an expired one', serverTls('b', ca, { years: [2000, 2001] }), /CERT_HAS_EXPIRED/],
+    ['one that is not yet valid', serverTls('b', ca, { years: [2098, 2099] }), /NOT_YET_VALID/],
     ['no certificate', { ca: ca.cert }, /shows no certificate/],
   ];
   for (const kind of ['raft', 'forward'] as const)
-    it.each(impostors)(`is not let in on a ${kind} connection with %s`, async (_, tls, reason) => {
+    it.each(impostors)(`is rejected on a ${kind} connection with %s`, async (_, tls, reason) => {
       const pair = await pairOf(tlsOfA, tlsOfB);
       const notices = noticesOf(pair.a);
       let arrived = 0;
@@ -79,11 +79,14 @@ describe('a server', () => {
       await opened(pair.a, pair.options('a'));
       const stranger = new Stranger(pair.ports.a, tls);
       stranger.send(helloFrame({ kind }));
-      await eventually(() => stranger.frames.length > 0, 'it is answered');
+      await eventually(() => stranger.frames.length > 0, 'the response arrives');
       const reply = decodeReply(stranger.frames[0]!);
       expect(reply.type === 'refused' && reply.reason).toMatch(reason);
       expect(reasonsOf(notices)).toMatch(reason);
-      await eventually(() => stranger.isClosed || stranger.socket.readableEnded, 'it has to go');
+      await eventually(
+        () => stranger.isClosed || stranger.socket.readableEnded,
+        'the connection is closed',
+      );
       expect(arrived).toBe(0);
       stranger.socket.destroy();
     });
@@ -91,30 +94,30 @@ describe('a server', () => {
   it.each([
     ['another server', serverTls('c'), /"b" comes with a certificate for "raftchart:.*\/c"/],
     ['another CA', serverTls('b', elsewhere), /not accepted here .*our ca did not sign/],
-  ])('is not talked to with a certificate of %s', async (_, tls, reason) => {
+  ])('is sent nothing if it presents a certificate of %s', async (_, tls, reason) => {
     const pair = await pairOf({ ...tlsOfA, reconnectMinMs: 1 });
     const notices = noticesOf(pair.a);
     const listener = await listeningWith(tls, pair.ports.b);
     await opened(pair.a, pair.options('a'));
-    await eventually(() => reason.test(reasonsOf(notices)), 'a says why');
+    await eventually(() => reason.test(reasonsOf(notices)), 'a reports it');
     pair.a.send('b', 0, heartbeat('a', 1));
     expect(listener.heard).toBe(0);
   });
 
-  it('does not listen with a certificate that is not its own', async () => {
+  it('does not listen with the certificate of another server', async () => {
     const pair = await pairOf({ tls: serverTls('b') });
     await expect(opened(pair.a, pair.options('a'))).rejects.toThrow(/is not for raftchart:.*\/a/);
   });
 
-  it('says what is wrong when only one side speaks TLS', async () => {
+  it('reports the problem when only one side uses TLS', async () => {
     const pair = await pairOf(tlsOfA, { reconnectMinMs: 1 });
     const notices = { a: noticesOf(pair.a), b: noticesOf(pair.b) };
     await openPair(pair);
-    await eventually(() => reasonsOf(notices.a).includes('does not speak TLS'), 'a says so');
+    await eventually(() => reasonsOf(notices.a).includes('does not speak TLS'), 'a reports it');
     await eventually(() => reasonsOf(notices.b).length > 0, 'b notices that it fails');
   });
 
-  it('is not kept out by a stranger that never begins its TLS handshake', async () => {
+  it('is not blocked by connections that never complete their TLS handshake', async () => {
     const pair = await pairOf({ ...tlsOfA, handshakeMs: 100 }, tlsOfB);
     await openPair(pair);
     const strangers = Array.from({ length: 20 }, () => new Stranger(pair.ports.a));
@@ -138,23 +141,23 @@ describe('a client', () => {
       client({ token: 'secret' }),
       /accepted/,
     ],
-    ['no token and no certificate', secret, { ca: ca.cert }, client(), /shows neither/],
-    ['another token', secret, { ca: ca.cert }, client({ token: 'secre' }), /its token is not/],
+    ['no token and no certificate', secret, { ca: ca.cert }, client(), /presented neither/],
+    ['another token', secret, { ca: ca.cert }, client({ token: 'secre' }), /token is wrong/],
     [
-      'a token where none is known',
+      'a token although none is configured',
       tlsOfA,
       { ca: ca.cert },
       client({ token: 'x' }),
-      /its token is not/,
+      /token is wrong/,
     ],
     [
       'a certificate of another CA',
       tlsOfA,
       certified(elsewhere.issue({})),
       client(),
-      /shows neither/,
+      /presented neither/,
     ],
-    ['a certificate of the servers', tlsOfA, certified(ca.issue({})), client(), /shows neither/],
+    ['a certificate of the servers', tlsOfA, certified(ca.issue({})), client(), /presented neither/],
     [
       'a certificate, for another cluster',
       tlsOfA,
@@ -164,26 +167,26 @@ describe('a client', () => {
     ],
   ];
   it.each(verdicts)(
-    'with %s is answered as it deserves',
+    'with %s is accepted or rejected accordingly',
     async (_, options, tls, hello, verdict) => {
       const pair = await pairOf(options, tlsOfB);
       await opened(pair.a, pair.options('a'));
       const stranger = new Stranger(pair.ports.a, tls);
       stranger.send(hello);
-      await eventually(() => stranger.frames.length > 0, 'it is answered');
+      await eventually(() => stranger.frames.length > 0, 'the response arrives');
       const reply = decodeReply(stranger.frames[0]!);
       expect(reply.type === 'refused' ? reply.reason : reply.type).toMatch(verdict);
       stranger.socket.destroy();
     },
   );
 
-  it('may be anyone that the one CA signed, where there is only one', async () => {
+  it('may use any certificate of the server CA if there is no client CA', async () => {
     const one = { tls: { ...tlsOfA.tls, clientCa: undefined } };
     const pair = await pairOf(one, tlsOfB);
     await opened(pair.a, pair.options('a'));
     const stranger = new Stranger(pair.ports.a, certified(ca.issue({})));
     stranger.send(client());
-    await eventually(() => stranger.frames.length > 0, 'it is answered');
+    await eventually(() => stranger.frames.length > 0, 'the response arrives');
     expect(decodeReply(stranger.frames[0]!).type).toBe('accepted');
     stranger.socket.destroy();
   });
@@ -203,14 +206,14 @@ describe('plain text', () => {
       (pair: TcpPair) => pair.another({ listen: `${loopback}:${pair.ports.a}` }),
       { b: beyond },
     ],
-  ])('is not spoken beyond this machine, to %s, without saying so', async (_, make, others) => {
+  ])('is rejected for a remote address to %s, by default', async (_, make, others) => {
     const pair = await pairOf();
     const servers = { ...pair.options('a').servers, ...others };
     const remedy = /192\.0\.2\.1:7101, is beyond this machine.*give tls.*plainTextBeyondLoopback$/;
     await expect(opened(make(pair), { ...pair.options('a'), servers })).rejects.toThrow(remedy);
   });
 
-  it('is, to whoever says so', async () => {
+  it('is allowed for remote addresses with plainTextBeyondLoopback', async () => {
     const pair = await pairOf({ plainTextBeyondLoopback: true });
     const servers = { ...pair.options('a').servers, c: beyond };
     await opened(pair.a, { ...pair.options('a'), servers });
@@ -218,7 +221,7 @@ describe('plain text', () => {
 });
 
 describe('a certificate that is replaced', () => {
-  it('is used for the connections that follow, on both sides', async () => {
+  it('is used for later connections, incoming and outgoing', async () => {
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
     let current = serverTls('a');
@@ -232,9 +235,9 @@ describe('a certificate that is replaced', () => {
     };
     const before = await shown();
     current = serverTls('a');
-    expect(await shown(), 'it is not asked for every connection').toBe(before);
+    expect(await shown(), 'the source is not polled for every connection').toBe(before);
     vi.advanceTimersByTime(10_000);
-    // Whoever asks first, the dialer or the listener: both get what is new.
+    // A reload triggered by the dialer must also reach the listener.
     pair.a.forward('b', 1).close();
     const after = await shown();
     expect(after).not.toBe(before);
@@ -245,7 +248,7 @@ describe('a certificate that is replaced', () => {
 });
 
 describe('certificates in files', () => {
-  it('are as good as their text', async () => {
+  it('work like PEM text', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'tls-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const { ca: caText, cert, key } = serverTls('a');
@@ -258,10 +261,10 @@ describe('certificates in files', () => {
     await converse(pair.a, 'a', pair.b, 'b');
   });
 
-  it('are missed in one line', async () => {
+  it('cause a one-line error if they are missing', async () => {
     const pair = await pairOf({ tls: tlsFiles({ ca: 'nowhere.pem', cert: 'x', key: 'y' }) });
     await expect(opened(pair.a, pair.options('a'))).rejects.toThrow(
-      /^tls cannot be had: ENOENT.*nowhere\.pem/,
+      /^tls cannot be loaded: ENOENT.*nowhere\.pem/,
     );
   });
 });

@@ -13,7 +13,7 @@ describe('the names in a certificate', () => {
     ...tlsNames(new X509Certificate(ca.issue({ uris, dnsNames }).cert).subjectAltName),
   ];
 
-  it('are those of servers, and no others', () => {
+  it('include only raftchart URIs', () => {
     expect(namesIn([nameOfA, 'https://example.org', 'raftchart://south/b'], ['a'])).toEqual([
       'raftchart://north/a',
       'raftchart://south/b',
@@ -21,7 +21,7 @@ describe('the names in a certificate', () => {
     expect(tlsNames(undefined).size).toBe(0);
   });
 
-  it('keep every character of cluster and server apart from the syntax', () => {
+  it('escape special characters in cluster and server ids', () => {
     const odd = certificateName('no/rth', 'a, URI:"b"\u00e4');
     expect(namesIn([odd])).toEqual([odd]);
     expect(certificateName('x/y', 'z')).not.toBe(certificateName('x', 'y/z'));
@@ -42,7 +42,7 @@ describe('the names in a certificate', () => {
 describe('TlsCredentials', () => {
   const own = ca.issue({ uris: [nameOfA] });
 
-  it('say in one line why they cannot be used', () => {
+  it('throw a one-line error for invalid options', () => {
     const make = (tls: ConstructorParameters<typeof TlsCredentials>[0]) => () =>
       new TlsCredentials(tls, () => {});
     const other = ca.issue({});
@@ -54,10 +54,10 @@ describe('TlsCredentials', () => {
       make(() => {
         throw new Error('ENOENT: ca.pem');
       }),
-    ).toThrow('tls cannot be had: ENOENT: ca.pem');
+    ).toThrow('tls cannot be loaded: ENOENT: ca.pem');
   });
 
-  it('know whether they are those of a server', () => {
+  it('validate the certificate of a server', () => {
     const flawOf = (cert: { cert?: string; key?: string }) =>
       new TlsCredentials({ ca: ca.cert, ...cert }, () => {}).flawFor('north', 'a');
     expect(flawOf(own)).toBeUndefined();
@@ -65,10 +65,10 @@ describe('TlsCredentials', () => {
     expect(flawOf(ca.issue({ uris: ['raftchart://north/b'] }))).toMatch(
       /not for raftchart.*north\/b/,
     );
-    expect(flawOf(ca.issue({ uris: [nameOfA], years: [2000, 2001] }))).toMatch(/ended on Jan/);
+    expect(flawOf(ca.issue({ uris: [nameOfA], years: [2000, 2001] }))).toMatch(/expired on Jan/);
   });
 
-  it('are renewed from their source after a while, and stay as they are if that fails', () => {
+  it('are reloaded periodically, and kept if the reload fails', () => {
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
     const lines: string[] = [];
@@ -100,6 +100,6 @@ describe('TlsCredentials', () => {
     vi.advanceTimersByTime(10_000);
     expect(renewed()).toBe(false);
     expect(credentials.listenOptions().cert).toBe(newer.cert);
-    expect(lines).toEqual([expect.stringMatching(/the certificates before stay in use$/)]);
+    expect(lines).toEqual([expect.stringMatching(/the previous certificates stay in use$/)]);
   });
 });

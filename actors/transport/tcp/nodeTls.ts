@@ -1,8 +1,8 @@
 /**
- * TLS for the native port: who a server or client is, by its certificate, and whom it believes.
+ * TLS for the native port: loads and reloads certificates, and determines a peer's identity.
  *
- * A server's certificate carries its name as a URI, `raftchart://<cluster>/<server id>`; the name
- * of its host is not needed, since a server is known by its id and not by its address.
+ * A server's certificate names it by the URI `raftchart://<cluster>/<server id>`. Host names are
+ * not checked, because a server is identified by its id and not by its address.
  */
 import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -13,22 +13,22 @@ import { tlsNames } from './nodeTlsNames.js';
 
 /** Certificates and a key, as PEM text. */
 export interface TlsOptions {
-  /** The CA of the servers: only whom it signed is a server. */
+  /** The CA that signs the certificates of servers. */
   readonly ca: string;
-  /** The own certificate, and those between it and the CA. A client may do without one. */
+  /** This side's certificate, followed by any intermediates. Optional for a client. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
-  /** Whom it signed may come in as a client, and as nothing else. Default: `ca`. */
+  /** The CA for client certificates, which are not valid for servers. Default: `ca`. */
   readonly clientCa?: string | undefined;
 }
 
-/** TLS options, or what gives them: it is asked again from time to time, for they can change. */
+/** TLS options, or a function that returns them and is polled so that certificates can rotate. */
 export type TlsSource = TlsOptions | (() => TlsOptions);
 
-/** For so long a source is not asked again, ms. */
+/** Minimum interval between two calls of a source function, in ms. */
 const renewalMs = 10_000;
 
-/** A source that reads files, given by their paths: replaced ones are used without a restart. */
+/** Returns a source that reads PEM files, so that replaced files take effect without a restart. */
 export function tlsFiles(paths: TlsOptions): () => TlsOptions {
   const read = (path: string | undefined) =>
     path === undefined ? undefined : readFileSync(path, 'utf8');
@@ -40,7 +40,7 @@ export function tlsFiles(paths: TlsOptions): () => TlsOptions {
   });
 }
 
-/** What one transport or client shows, and what it accepts. */
+/** The certificates that one transport or client presents and trusts. */
 export class TlsCredentials {
   readonly #source: TlsSource;
   readonly #complain: (line: string) => void;
@@ -51,8 +51,8 @@ export class TlsCredentials {
   #clientCas: readonly X509Certificate[] | undefined;
 
   /**
-   * Throws an Error with one line if the options cannot be used; later, when they are renewed, the
-   * line goes to `complain`, and those before stay in use.
+   * Throws if the initial options are invalid. If reloaded options are invalid, the error goes to
+   * `onReloadError` and the previous certificates stay in use.
    */
   constructor(source: TlsSource, complain: (line: string) => void) {
     this.#source = source;
@@ -62,12 +62,12 @@ export class TlsCredentials {
     this.#use(this.#options);
   }
 
-  /** Counts how often there was something new. */
+  /** Incremented each time that new certificates are loaded. */
   get edition(): number {
     return this.#edition;
   }
 
-  /** Asks the source, if that is due. */
+  /** Reloads the certificates if the reload interval has passed. */
   renew(): void {
     const nowMs = performance.now();
     if (typeof this.#source !== 'function' || nowMs - this.#askedMs < renewalMs) return;
@@ -76,11 +76,13 @@ export class TlsCredentials {
       const options = ask(this.#source);
       if (JSON.stringify(options) !== JSON.stringify(this.#options)) this.#use(options);
     } catch (error) {
-      this.#complain(`${(error as Error).message}; the certificates before stay in use`);
+      this.#complain(`${(error as Error).message}; the previous certificates stay in use`);
     }
   }
 
-  /** For the listener. Who shows no good certificate is let in as far as the handshake. */
+  /**
+   * Options for the listener. Peers without a valid certificate may still attempt the handshake.
+   */
   listenOptions() {
     const { ca, clientCa } = this.#options;
     return {
@@ -88,24 +90,24 @@ export class TlsCredentials {
       ca: clientCa === undefined ? [ca] : [ca, clientCa],
       requestCert: true,
       rejectUnauthorized: false,
-      // A session that is taken up again would skip the check of the certificate.
+      // Session resumption would skip the certificate check.
       secureOptions: constants.SSL_OP_NO_TICKET,
     } as const;
   }
 
-  /** For the dialer. Who shows no good certificate is left before a word is said. */
+  /** Options for the dialer. A server without a valid certificate is dropped before the hello. */
   dialOptions(): ConnectionOptions {
     this.renew();
     return {
       ...this.#common(),
       ca: this.#options.ca,
       rejectUnauthorized: true,
-      // The name of the host says nothing; that of the server is checked with the proof.
+      // The host name is irrelevant; the handshake checks the server id in the certificate.
       checkServerIdentity: () => undefined,
     };
   }
 
-  /** What the certificate of the other side proves. */
+  /** Returns the identity that the peer's certificate proves. */
   proofOf(socket: TLSSocket): Proof {
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined) return flawed('it shows no certificate');
@@ -118,7 +120,7 @@ export class TlsCredentials {
     return { names: tlsNames(certificate.subjectAltName), flaw: undefined, isClient };
   }
 
-  /** Why the own certificate is of no use to this server; undefined if it is. */
+  /** Returns an error message if this side's certificate is unusable for the given server. */
   flawFor(clusterId: string, serverId: ServerId): string | undefined {
     const { cert, key } = this.#options;
     const name = certificateName(clusterId, serverId);
@@ -128,7 +130,7 @@ export class TlsCredentials {
     if (!isCertified(tlsNames(subjectAltName), clusterId, serverId))
       return `the certificate of this server is not for ${name}: its names are ${subjectAltName}`;
     if (Date.parse(validTo) < Date.now())
-      return `the certificate of this server ended on ${validTo}; give it a newer one`;
+      return `the certificate of this server expired on ${validTo}; give it a newer one`;
     return undefined;
   }
 
@@ -163,11 +165,11 @@ function ask(source: TlsSource): TlsOptions {
   try {
     return typeof source === 'function' ? source() : source;
   } catch (error) {
-    throw unusable('tls cannot be had', error);
+    throw unusable('tls cannot be loaded', error);
   }
 }
 
-/** Directly: what stands between must be among the CAs. */
+/** Checks the direct issuer only, so intermediates must be included in `cas`. */
 function isSignedBy(certificate: X509Certificate, cas: readonly X509Certificate[]): boolean {
   return cas.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
 }

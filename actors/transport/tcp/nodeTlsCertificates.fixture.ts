@@ -1,6 +1,6 @@
 /**
- * Certificates for tests, written here: Node can read them but not make them. Keys are on the curve
- * P-256; what is written is the DER of X.509 (RFC 5280), as little of it as OpenSSL asks for.
+ * Generates certificates for tests, which Node can parse but not create. Keys use the P-256 curve;
+ * the encoding is the minimal X.509 DER (RFC 5280) that OpenSSL accepts.
  */
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 
@@ -10,21 +10,21 @@ export interface Certified {
   readonly key: string;
 }
 
-/** What a certificate says. */
+/** The names and validity period of a certificate. */
 export interface Claims {
   readonly uris?: readonly string[];
   readonly dnsNames?: readonly string[];
-  /** When it begins and ends, as years. Default: 2000 to 2100. */
+  /** First and last year of validity. Default: 2000 to 2100. */
   readonly years?: readonly [number, number];
 }
 
-/** A certificate authority of its own. */
+/** A test certificate authority. */
 export interface Authority {
   readonly cert: string;
   issue(claims: Claims): Certified;
 }
 
-/** Makes an authority that signs itself. */
+/** Creates a self-signed certificate authority. */
 export function authority(name: string): Authority {
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const issuer = { name, key: keys.privateKey };
@@ -77,7 +77,7 @@ function certificate(
   return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
 }
 
-/** An element: what it is, its length, its content. */
+/** Encodes a DER element: tag, length and content. */
 function der(tag: number, content: readonly number[]): number[] {
   const { length } = content;
   if (length < 0x80) return [tag, length, ...content];
@@ -85,12 +85,12 @@ function der(tag: number, content: readonly number[]): number[] {
   return [tag, 0x82, length >> 8, length & 0xff, ...content];
 }
 
-/** One of the extensions 2.5.29.x, critical. */
+/** Encodes the critical extension 2.5.29.`number`. */
 function extension(number: number, value: readonly number[]): number[] {
   return der(0x30, [...der(0x06, [0x55, 0x1d, number]), ...der(0x01, [0xff]), ...der(0x04, value)]);
 }
 
-/** A name that is a common name and nothing else. */
+/** Encodes a distinguished name that has only a common name. */
 function nameOf(commonName: string): number[] {
   const attribute = [...der(0x06, [0x55, 0x04, 0x03]), ...der(0x0c, ascii(commonName))];
   return der(0x30, der(0x31, der(0x30, attribute)));

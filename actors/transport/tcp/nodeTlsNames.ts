@@ -1,14 +1,12 @@
-/**
- * The names of servers in a certificate, out of the one text in which Node gives all its names.
- */
+/** Extracts server names from Node's textual `subjectAltName`. */
 
 /**
- * One name. Node puts those that contain a comma or a quote in quotes, as JSON: without heed to
- * that, one long name could pass for several.
+ * Matches one name. Node JSON-quotes names that contain a comma or a quote; ignoring the quotes
+ * would let one crafted name pass for several.
  */
 const name = /(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,"]*)/uy;
 
-/** The `raftchart:` URIs in a subject alternative name; none if it cannot be read to its end. */
+/** Returns the `raftchart:` URIs in a subject alternative name; none if any of it is malformed. */
 export function tlsNames(subjectAltName: string | undefined): ReadonlySet<string> {
   const text = subjectAltName ?? '';
   const names = new Set<string>();
