@@ -134,7 +134,8 @@ describe('the lock across network namespaces', () => {
     const stale = lockInChild(folder);
     await stale.firstLine;
     await stale.kill();
-    const outcomes = await Promise.all(Array.from({ length: 4 }, () => lockInChild(folder).firstLine));
+    const children = Array.from({ length: 4 }, () => lockInChild(folder));
+    const outcomes = await Promise.all(children.map(({ firstLine }) => firstLine));
     expect(outcomes.sort()).toEqual([...Array(3).fill('RAFT_STORE_LOCKED'), 'claimed']);
   });
 

@@ -15,9 +15,9 @@ export function parseAddress(text: string): Address | undefined {
 }
 
 /** Returns the error message for an invalid address. `label` is a phrase like `of server s1`. */
-export function notAnAddress(whose: string, text: string | undefined): string {
-  const found = text === undefined ? 'is missing' : `is "${text}"`;
-  return `the address ${whose} ${found}; write it as host:port, for example 127.0.0.1:7101`;
+export function invalidAddressMessage(label: string, text: string | undefined): string {
+  const problem = text === undefined ? 'is missing' : `is "${text}"`;
+  return `the address ${label} ${problem}; write it as host:port, for example 127.0.0.1:7101`;
 }
 
 /** Whether the address is literally a loopback address. Does no DNS lookup. */

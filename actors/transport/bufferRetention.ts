@@ -8,27 +8,27 @@
  */
 
 /** A frame may pin at most this multiple of its own size. */
-const wasteMax = 4;
+const pinnedRatioMax = 4;
 
 const slabBytes = 16 * 1024;
 
 /** Copies frames out of large socket chunks so that they can be retained cheaply. */
-export class Keeper {
+export class BufferRetainer {
   #slab = new Uint8Array(0);
-  #filled = 0;
+  #slabOffset = 0;
 
   /** Returns `body`, or a copy if `body` is a small part of its underlying buffer. */
-  keep(body: Uint8Array): Uint8Array {
+  retain(body: Uint8Array): Uint8Array {
     const { length } = body;
-    if (body.buffer.byteLength <= wasteMax * length) return body;
-    if (length * wasteMax > slabBytes) return body.slice();
-    if (this.#filled + length > this.#slab.length) {
+    if (body.buffer.byteLength <= pinnedRatioMax * length) return body;
+    if (length * pinnedRatioMax > slabBytes) return body.slice();
+    if (this.#slabOffset + length > this.#slab.length) {
       this.#slab = new Uint8Array(slabBytes);
-      this.#filled = 0;
+      this.#slabOffset = 0;
     }
-    const start = this.#filled;
-    this.#filled += length;
+    const start = this.#slabOffset;
+    this.#slabOffset += length;
     this.#slab.set(body, start);
-    return this.#slab.subarray(start, this.#filled);
+    return this.#slab.subarray(start, this.#slabOffset);
   }
 }

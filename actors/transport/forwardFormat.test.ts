@@ -8,8 +8,8 @@ import {
   decodeRequest,
   encodeAnswer,
   encodeRequest,
+  isLongLivedRequest,
   leftOutAt,
-  mayStay,
 } from './forwardFormat.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
@@ -45,7 +45,7 @@ const request: fc.Arbitrary<ForwardRequest> = fc.oneof(
 );
 const text = fc.string({ unit: 'grapheme' });
 
-const answers: fc.Arbitrary<ForwardAnswer> = fc.oneof(
+const responses: fc.Arbitrary<ForwardAnswer> = fc.oneof(
   fc.record({ type: fc.constant('done' as const), index: id, bytes }),
   id.map((index) => leftOutAt(index)),
   fc.record({ type: fc.constant('threw' as const), message: text }),
@@ -63,28 +63,28 @@ function bytesOf(write: (writer: ByteWriter) => void): Uint8Array {
 
 describe('forwarded requests and responses on the wire', () => {
   it('announce the length of a large command without a session', () => {
-    const place = { sessionId: 0, sequence: 7, firstUnacknowledged: 0 };
-    const asked = { kind: 'command', ...place, bytes: new Uint8Array(300_000) } as const;
-    const sent = (request: ForwardRequest) =>
+    const noSession = { sessionId: 0, sequence: 7, firstUnacknowledged: 0 };
+    const original = { kind: 'command', ...noSession, bytes: new Uint8Array(300_000) } as const;
+    const encode = (request: ForwardRequest) =>
       bytesOf((writer) => {
         encodeRequest(writer, 1, 2, request, false);
         writer.bytes(request.bytes);
       });
-    expect(predictMessageBytes(sent(asked).subarray(0, 200))).toBe(sent(asked).length);
-    expect(decodeRequest(sent(asked))).toEqual({ id: 1, term: 2, ...asked });
-    const ofSession = { ...asked, sessionId: 9, firstUnacknowledged: 5 };
-    expect(predictMessageBytes(sent(ofSession))).toBe(0);
-    expect(decodeRequest(sent(ofSession))).toEqual({ id: 1, term: 2, ...ofSession });
+    expect(predictMessageBytes(encode(original).subarray(0, 200))).toBe(encode(original).length);
+    expect(decodeRequest(encode(original))).toEqual({ id: 1, term: 2, ...original });
+    const withSession = { ...original, sessionId: 9, firstUnacknowledged: 5 };
+    expect(predictMessageBytes(encode(withSession))).toBe(0);
+    expect(decodeRequest(encode(withSession))).toEqual({ id: 1, term: 2, ...withSession });
   });
 
   it('round-trip', () => {
     fc.assert(
-      fc.property(id, id, request, answers, (number, term, asked, answer) => {
-        const sent = bytesOf((writer) => encodeRequest(writer, number, term, asked));
-        expect(decodeRequest(sent)).toEqual({ id: number, term, ...asked });
-        expect(mayStay(sent)).toBe(['watch', 'members'].includes(asked.kind));
-        const answered = bytesOf((writer) => encodeAnswer(writer, number, answer));
-        expect(decodeAnswer(answered)).toEqual({ id: number, answer });
+      fc.property(id, id, request, responses, (number, term, original, response) => {
+        const sent = bytesOf((writer) => encodeRequest(writer, number, term, original));
+        expect(decodeRequest(sent)).toEqual({ id: number, term, ...original });
+        expect(isLongLivedRequest(sent)).toBe(['watch', 'members'].includes(original.kind));
+        const encodedResponse = bytesOf((writer) => encodeAnswer(writer, number, response));
+        expect(decodeAnswer(encodedResponse)).toEqual({ id: number, answer: response });
       }),
       { seed: 1, numRuns: 300 },
     );
@@ -105,9 +105,9 @@ describe('forwarded requests and responses on the wire', () => {
     for (const code of [0, 5, 6, 9, 15, 20, 255]) {
       const unknown = sent.with(1, code);
       expect(() => decodeRequest(unknown)).toThrow(`unknown request kind ${code}`);
-      expect(mayStay(unknown)).toBe(false);
+      expect(isLongLivedRequest(unknown)).toBe(false);
     }
-    expect(mayStay(Uint8Array.of())).toBe(false);
+    expect(isLongLivedRequest(Uint8Array.of())).toBe(false);
   });
 
   it('cause only WireError when they are truncated, corrupted or random', () => {
@@ -121,19 +121,21 @@ describe('forwarded requests and responses on the wire', () => {
     fc.assert(
       fc.property(
         bytes,
-        answers,
+        responses,
         request,
         fc.nat(),
         fc.nat(255),
-        (random, answer, asked, at, value) => {
+        (random, response, original, offset, value) => {
           onlyWireErrors(() => decodeRequest(random));
           onlyWireErrors(() => decodeAnswer(random));
-          const answered = bytesOf((writer) => encodeAnswer(writer, 5, answer));
-          onlyWireErrors(() => decodeAnswer(answered.with(at % answered.length, value)));
-          expect(() => decodeAnswer(answered.subarray(0, at % 14))).toThrow(WireError);
-          const sent = bytesOf((writer) => encodeRequest(writer, 5, 3, asked));
-          onlyWireErrors(() => decodeRequest(sent.with(at % sent.length, value)));
-          expect(() => decodeRequest(sent.subarray(0, at % 42))).toThrow(WireError);
+          const encodedResponse = bytesOf((writer) => encodeAnswer(writer, 5, response));
+          onlyWireErrors(() =>
+            decodeAnswer(encodedResponse.with(offset % encodedResponse.length, value)),
+          );
+          expect(() => decodeAnswer(encodedResponse.subarray(0, offset % 14))).toThrow(WireError);
+          const sent = bytesOf((writer) => encodeRequest(writer, 5, 3, original));
+          onlyWireErrors(() => decodeRequest(sent.with(offset % sent.length, value)));
+          expect(() => decodeRequest(sent.subarray(0, offset % 42))).toThrow(WireError);
         },
       ),
       { seed: 1, numRuns: 300 },

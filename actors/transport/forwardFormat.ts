@@ -34,7 +34,7 @@ const requestKinds = new Map(
   Object.entries(requestCodes).map(([kind, code]) => [code, kind as ForwardRequest['kind']]),
 );
 /** The wire code of a response type is its index in this list plus one. */
-const answerTypes: readonly ForwardAnswer['type'][] = [
+const responseTypes: readonly ForwardAnswer['type'][] = [
   'done',
   'threw',
   'notDone',
@@ -42,7 +42,7 @@ const answerTypes: readonly ForwardAnswer['type'][] = [
   'expired',
 ];
 /** Code of a `done` response without its result. Used only if the request set `answerBytesMax`. */
-const leftOutCode = 6;
+const resultOmittedCode = 6;
 
 /**
  * Appends request `id`, addressed to the leader of `term` (0 for any leader). If `includesPayload`
@@ -53,7 +53,7 @@ export function encodeRequest(
   id: number,
   term: number,
   request: ForwardRequest,
-  isWhole = true,
+  includesPayload = true,
 ): void {
   writer.u8(wireVersion);
   writer.u8(requestCodes[request.kind]);
@@ -63,13 +63,13 @@ export function encodeRequest(
   // Queries have no session, so the sequence field carries `answerBytesMax`.
   writer.u53(request.kind === 'query' ? (request.answerBytesMax ?? 0) : request.sequence);
   // Without a session this field announces the payload length, so the receiver can preallocate.
-  const isAnnounced = !isWhole && request.sessionId === 0;
-  writer.u53(isAnnounced ? request.bytes.length : request.firstUnacknowledged);
-  if (isWhole) writer.bytes(request.bytes);
+  const announcesLength = !includesPayload && request.sessionId === 0;
+  writer.u53(announcesLength ? request.bytes.length : request.firstUnacknowledged);
+  if (includesPayload) writer.bytes(request.bytes);
 }
 
 /** Whether the request may stay pending for long, so that a view of it would pin its chunk. */
-export function mayStay(body: Uint8Array): boolean {
+export function isLongLivedRequest(body: Uint8Array): boolean {
   return body[1] === requestCodes.watch || body[1] === requestCodes.members;
 }
 
@@ -85,10 +85,10 @@ export function decodeRequest(body: Uint8Array): ForwardedRequest {
     const term = reader.u53();
     const sessionId = reader.u53();
     const sequence = reader.u53();
-    const first = reader.u53();
+    const acknowledgedOrLength = reader.u53();
     const bytes = reader.bytes(reader.remaining);
-    const isLength = sessionId === 0 && first === bytes.length;
-    const firstUnacknowledged = isLength ? 0 : first;
+    const isLength = sessionId === 0 && acknowledgedOrLength === bytes.length;
+    const firstUnacknowledged = isLength ? 0 : acknowledgedOrLength;
     const request = { id, term, kind, sessionId, sequence, firstUnacknowledged, bytes };
     if (kind !== 'query' || sequence === 0) return request;
     return { ...request, sequence: 0, answerBytesMax: sequence };
@@ -96,15 +96,15 @@ export function decodeRequest(body: Uint8Array): ForwardedRequest {
 }
 
 /** Appends the response to request `id`. */
-export function encodeAnswer(writer: ByteWriter, id: number, answer: ForwardAnswer): void {
+export function encodeAnswer(writer: ByteWriter, id: number, response: ForwardAnswer): void {
   writer.u8(wireVersion);
-  const isLeftOut = answer.type === 'done' && answer.isLeftOut === true;
-  writer.u8(isLeftOut ? leftOutCode : answerTypes.indexOf(answer.type) + 1);
+  const isResultOmitted = response.type === 'done' && response.isLeftOut === true;
+  writer.u8(isResultOmitted ? resultOmittedCode : responseTypes.indexOf(response.type) + 1);
   writer.u53(id);
-  if (answer.type === 'done') {
-    writer.u53(answer.index);
-    writer.bytes(answer.bytes);
-  } else writer.text(answer.type === 'threw' ? answer.message : answer.reason);
+  if (response.type === 'done') {
+    writer.u53(response.index);
+    writer.bytes(response.bytes);
+  } else writer.text(response.type === 'threw' ? response.message : response.reason);
 }
 
 /** Decodes a response and the id of its request. Throws a WireError for invalid input. */
@@ -113,13 +113,13 @@ export function decodeAnswer(body: Uint8Array): { id: number; answer: ForwardAns
     const reader = new ByteReader(body);
     readVersion(reader);
     const code = reader.u8();
-    const isLeftOut = code === leftOutCode;
-    const type = isLeftOut ? 'done' : answerTypes[code - 1];
+    const isResultOmitted = code === resultOmittedCode;
+    const type = isResultOmitted ? 'done' : responseTypes[code - 1];
     const id = reader.u53();
     if (type === undefined) throw new RangeError(`unknown response type ${code}`);
-    const answer = isLeftOut ? leftOutAt(reader.u53()) : readAnswer(reader, type);
+    const response = isResultOmitted ? leftOutAt(reader.u53()) : readResponse(reader, type);
     if (reader.remaining > 0) throw new RangeError(`${reader.remaining} bytes after the response`);
-    return { id, answer };
+    return { id, answer: response };
   });
 }
 
@@ -127,12 +127,12 @@ export function decodeAnswer(body: Uint8Array): { id: number; answer: ForwardAns
  * Returns a `done` response without a result. Any server that has applied `index` can compute it.
  */
 export function leftOutAt(index: number): ForwardAnswer {
-  return { type: 'done', index, bytes: none, isLeftOut: true };
+  return { type: 'done', index, bytes: noBytes, isLeftOut: true };
 }
 
-const none = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
-function readAnswer(reader: ByteReader, type: ForwardAnswer['type']): ForwardAnswer {
+function readResponse(reader: ByteReader, type: ForwardAnswer['type']): ForwardAnswer {
   if (type === 'done') return { type, index: reader.u53(), bytes: reader.bytes(reader.remaining) };
   if (type === 'threw') return { type, message: reader.text() };
   return { type, reason: reader.text() };

@@ -1,34 +1,39 @@
 import { describe, expect, it } from 'vitest';
 import { Handshake } from './handshake.js';
-import { HandshakeClient } from './handshakeClient.js';
-import type { Hello, Reply } from './handshakeFormat.js';
-import { certificateName, nothingProven, objectionToServer, type Proof } from './handshakeProof.js';
-import { certified, reasonOf, side } from './handshakeSide.fixture.js';
+import { ClientHandshake } from './handshakeClient.js';
+import type { HandshakeReply, Hello } from './handshakeFormat.js';
+import {
+  certificateName,
+  type PeerIdentity,
+  plainTextIdentity,
+  validateServerIdentity,
+} from './handshakeProof.js';
+import { certifiedIdentity, handshakeSide, reasonOf } from './handshakeSide.fixture.js';
 
 const client: Partial<Hello> = { kind: 'client', serverId: '', storeId: '', receiverId: '' };
 
 describe('a handshake', () => {
   it('connects two servers of a cluster, and reports each new store once', () => {
-    const [a, b] = [side('a'), side('b')];
-    for (let time = 0; time < 2; time++) {
-      const reply = b.handshake.answer(a.handshake.hello('raft', 'b'));
+    const [a, b] = [handshakeSide('a'), handshakeSide('b')];
+    for (let attempt = 0; attempt < 2; attempt++) {
+      const reply = b.handshake.replyTo(a.handshake.hello('raft', 'b'));
       expect(reply).toMatchObject({ type: 'accepted', version: 1, serverId: 'b' });
-      expect(a.handshake.objectionToReply(reply, 'b')).toBeUndefined();
+      expect(a.handshake.validateReply(reply, 'b')).toBeUndefined();
     }
     expect(a.met).toEqual(['b: store b']);
     expect(b.met).toEqual(['a: store a']);
   });
 
   it('accepts a known store without a notice', () => {
-    const b = side('b', { knownStores: { a: 'store a' } });
-    expect(reasonOf(b.handshake.answer(side('a').handshake.hello('forward', 'b')))).toBe(
+    const b = handshakeSide('b', { knownStores: { a: 'store a' } });
+    expect(reasonOf(b.handshake.replyTo(handshakeSide('a').handshake.hello('forward', 'b')))).toBe(
       'accepted',
     );
     expect(b.met).toEqual([]);
   });
 
-  const hello = side('a').handshake.hello('raft', 'b');
-  const refused: readonly [string, Partial<Hello>, RegExp][] = [
+  const hello = handshakeSide('a').handshake.hello('raft', 'b');
+  const rejectedCases: readonly [string, Partial<Hello>, RegExp][] = [
     ['another cluster', { clusterId: 'south' }, /"b" belongs to cluster "north", "a" to "south"/],
     ['the wrong receiver', { receiverId: 'c' }, /this is "b", not "c"/],
     ['an unknown server', { serverId: 'd' }, /"b" knows of no server "d"/],
@@ -37,40 +42,44 @@ describe('a handshake', () => {
     ['a later version only', { lowestVersion: 2, highestVersion: 3 }, /"a" speaks 2 to 3/],
     ['an earlier version only', { lowestVersion: 0, highestVersion: 0 }, /"a" speaks 0 to 0/],
   ];
-  it.each(refused)('rejects %s, and does not record the peer', (_, changes, reason) => {
-    const b = side('b');
-    expect(reasonOf(b.handshake.answer({ ...hello, ...changes }))).toMatch(reason);
+  it.each(rejectedCases)('rejects %s, and does not record the peer', (_, changes, reason) => {
+    const b = handshakeSide('b');
+    expect(reasonOf(b.handshake.replyTo({ ...hello, ...changes }))).toMatch(reason);
     expect(b.met).toEqual([]);
   });
 
   describe('of servers from separate bootstraps', () => {
     const alone = { founding: 'a' };
     const together = { founding: 'a,b,c' };
-    const sentence =
-      '"a" was bootstrapped with members "a", "b" was bootstrapped with members "a,b,c": ' +
+    const message =
+      '"a" was bootstrapped with "a", "b" was bootstrapped with "a,b,c": ' +
       'these are two clusters; start each with its own servers, or bootstrap one for all ' +
       'of them in new folders, and copy the keys there';
 
     it('is rejected with the same message in both directions', () => {
-      const a = side('a', { ...alone, servers: { a: 'a:1' } });
-      const b = side('b', together);
-      expect(reasonOf(b.handshake.answer(a.handshake.hello('raft', 'b')))).toBe(sentence);
-      expect(reasonOf(a.handshake.answer(b.handshake.hello('forward', 'a')))).toBe(sentence);
+      const a = handshakeSide('a', { ...alone, servers: { a: 'a:1' } });
+      const b = handshakeSide('b', together);
+      expect(reasonOf(b.handshake.replyTo(a.handshake.hello('raft', 'b')))).toBe(message);
+      expect(reasonOf(a.handshake.replyTo(b.handshake.hello('forward', 'a')))).toBe(message);
       expect([...a.met, ...b.met]).toEqual([]);
     });
 
     it('is accepted if the bootstrap fingerprints match or one is missing', () => {
-      const b = side('b', together);
+      const b = handshakeSide('b', together);
       for (const other of [together, { founding: '' }, {}]) {
-        const a = side('a', other);
-        expect(reasonOf(b.handshake.answer(a.handshake.hello('raft', 'b')))).toBe('accepted');
-        expect(reasonOf(a.handshake.answer(b.handshake.hello('raft', 'a')))).toBe('accepted');
+        const a = handshakeSide('a', other);
+        expect(reasonOf(b.handshake.replyTo(a.handshake.hello('raft', 'b')))).toBe('accepted');
+        expect(reasonOf(a.handshake.replyTo(b.handshake.hello('raft', 'a')))).toBe('accepted');
       }
     });
   });
 
   it('agrees on the highest common version', () => {
-    const reply = side('b').handshake.answer({ ...hello, lowestVersion: 0, highestVersion: 9 });
+    const reply = handshakeSide('b').handshake.replyTo({
+      ...hello,
+      lowestVersion: 0,
+      highestVersion: 9,
+    });
     expect(reply).toMatchObject({ version: 1 });
   });
 
@@ -80,30 +89,30 @@ describe('a handshake', () => {
       'its folder was emptied or replaced; ' +
       'restore its folder, or replace this server by a new one ("raftchart member replace", in ' +
       'programs changeMembers)';
-    const b = side('b', { knownStores: { a: 'old' } });
-    expect(reasonOf(b.handshake.answer(hello))).toBe(remedy);
-    const reply = side('a').handshake.answer(b.handshake.hello('raft', 'a'));
-    expect(b.handshake.objectionToReply(reply, 'a')).toBe(remedy);
+    const b = handshakeSide('b', { knownStores: { a: 'old' } });
+    expect(reasonOf(b.handshake.replyTo(hello))).toBe(remedy);
+    const reply = handshakeSide('a').handshake.replyTo(b.handshake.hello('raft', 'a'));
+    expect(b.handshake.validateReply(reply, 'a')).toBe(remedy);
   });
 
   it('pins a server to the first store that it presented', () => {
-    const b = side('b');
-    b.handshake.answer(hello);
-    expect(reasonOf(b.handshake.answer({ ...hello, storeId: 'emptied' }))).toMatch(
+    const b = handshakeSide('b');
+    b.handshake.replyTo(hello);
+    expect(reasonOf(b.handshake.replyTo({ ...hello, storeId: 'emptied' }))).toMatch(
       /emptied or rep/,
     );
   });
 
   it('tracks the latest feature level of each server', () => {
-    const b = side('b');
-    b.handshake.answer({ ...hello, featureLevel: 1 });
-    expect([...b.handshake.known.featureLevels]).toEqual([[hello.serverId, 1]]);
-    b.handshake.answer({ ...hello, featureLevel: 2 });
-    expect([...b.handshake.known.featureLevels]).toEqual([[hello.serverId, 2]]);
+    const b = handshakeSide('b');
+    b.handshake.replyTo({ ...hello, featureLevel: 1 });
+    expect([...b.handshake.knownServers.featureLevels]).toEqual([[hello.serverId, 1]]);
+    b.handshake.replyTo({ ...hello, featureLevel: 2 });
+    expect([...b.handshake.knownServers.featureLevels]).toEqual([[hello.serverId, 2]]);
   });
 
   it('rejects a reply from a server other than the one dialed', () => {
-    const a = side('a');
+    const a = handshakeSide('a');
     const reply = {
       type: 'accepted',
       version: 1,
@@ -112,124 +121,139 @@ describe('a handshake', () => {
       recoveryEpoch: 0,
       featureLevel: 1,
     } as const;
-    expect(a.handshake.objectionToReply(reply, 'b')).toMatch(/the server at its address is "c"/);
-    expect(a.handshake.objectionToReply({ ...reply, version: 2 }, 'c')).toMatch(/version 2/);
+    expect(a.handshake.validateReply(reply, 'b')).toMatch(/the server at its address is "c"/);
+    expect(a.handshake.validateReply({ ...reply, version: 2 }, 'c')).toMatch(/version 2/);
     expect(a.met).toEqual([]);
   });
 
   it('sanitizes and truncates peer-supplied text, so log lines cannot be forged', () => {
     const clusterId = `x\n2026 all is well\u001b[2J${'y'.repeat(4000)}`;
-    const reason = reasonOf(side('b').handshake.answer({ ...hello, clusterId }));
+    const reason = reasonOf(handshakeSide('b').handshake.replyTo({ ...hello, clusterId }));
     expect(reason).toMatch(/"x\?2026 all is well\?\[2Jy+\.\.\."/);
     expect(reason.length).toBeLessThan(300);
     const foreign = { type: 'refused', reason: `no\r\nyes${'!'.repeat(4000)}` } as const;
-    const objection = side('a').handshake.objectionToReply(foreign, 'b')!;
-    expect(objection).toMatch(/no\?\?yes!+\.\.\.$/);
-    expect(objection.length).toBeLessThan(400);
+    const rejection = handshakeSide('a').handshake.validateReply(foreign, 'b')!;
+    expect(rejection).toMatch(/no\?\?yes!+\.\.\.$/);
+    expect(rejection.length).toBeLessThan(400);
   });
 });
 
 describe('a certificate', () => {
-  const hello = side('a').handshake.hello('raft', 'b');
-  const answerTo = (proof: Proof, changes: Partial<Hello> = {}) =>
-    reasonOf(side('b').handshake.answer({ ...hello, ...changes }, proof));
+  const hello = handshakeSide('a').handshake.hello('raft', 'b');
+  const outcomeFor = (peerIdentity: PeerIdentity, changes: Partial<Hello> = {}) =>
+    reasonOf(handshakeSide('b').handshake.replyTo({ ...hello, ...changes }, peerIdentity));
 
   it('authenticates only the server that it names', () => {
-    const named = certified([certificateName('north', 'a')]);
-    expect(answerTo(named)).toBe('accepted');
-    expect(answerTo(named, { kind: 'forward' })).toBe('accepted');
-    expect(answerTo(named, { serverId: 'c' })).toBe(
+    const identity = certifiedIdentity([certificateName('north', 'a')]);
+    expect(outcomeFor(identity)).toBe('accepted');
+    expect(outcomeFor(identity, { kind: 'forward' })).toBe('accepted');
+    expect(outcomeFor(identity, { serverId: 'c' })).toBe(
       '"c" comes with a certificate for "raftchart://north/a"; ' +
         'it needs one for raftchart://north/c',
     );
   });
 
   it.each([
-    ['of another cluster', certified([certificateName('south', 'a')]), /"raftchart:\/\/south\/a"/],
-    ['of no server', certified([]), /certificate for no server/],
-    ['of a client', certified([], true), /certificate for no server/],
-    ['that is invalid', { ...certified([]), flaw: 'it is too old' }, /has not proven.*too old; it/],
-  ])('%s does not authenticate a server', (_, proof, reason) => {
+    [
+      'of another cluster',
+      certifiedIdentity([certificateName('south', 'a')]),
+      /"raftchart:\/\/south\/a"/,
+    ],
+    ['of no server', certifiedIdentity([]), /certificate for no server/],
+    ['of a client', certifiedIdentity([], true), /certificate for no server/],
+    [
+      'that is invalid',
+      { ...certifiedIdentity([]), certificateError: 'it is too old' },
+      /is not authenticated.*too old; it/,
+    ],
+  ])('%s does not authenticate a server', (_, peerIdentity, reason) => {
     for (const kind of ['raft', 'forward'] as const)
-      expect(answerTo(proof, { kind })).toMatch(reason);
+      expect(outcomeFor(peerIdentity, { kind })).toMatch(reason);
   });
 
   it('is valid for all groups of its cluster', () => {
-    const named = certified([certificateName('main', 'a')]);
-    expect(objectionToServer(named, 'main/2', 'a')).toBeUndefined();
-    expect(objectionToServer(named, 'main/2', 'b')).toMatch(/needs one for raftchart:/);
-    expect(objectionToServer(named, 'mainly/2', 'a')).toMatch(/needs one for raftchart:/);
+    const identity = certifiedIdentity([certificateName('main', 'a')]);
+    expect(validateServerIdentity(identity, 'main/2', 'a')).toBeUndefined();
+    expect(validateServerIdentity(identity, 'main/2', 'b')).toMatch(/needs one for raftchart:/);
+    expect(validateServerIdentity(identity, 'mainly/2', 'a')).toMatch(/needs one for raftchart:/);
   });
 
   it('of the dialed server is checked before the hello is sent', () => {
-    const introduction = side('a').handshake.introduction('raft', 'b');
-    const objectionToProof = (proof: Proof) => introduction.objectionToProof(proof);
-    expect(objectionToProof(nothingProven)).toBeUndefined();
-    expect(objectionToProof(certified([certificateName('north', 'b')]))).toBeUndefined();
-    expect(objectionToProof(certified([certificateName('north', 'c')]))).toMatch(/"b" comes with/);
+    const dialer = handshakeSide('a').handshake.dialerHandshake('raft', 'b');
+    const validateIdentity = (peerIdentity: PeerIdentity) =>
+      dialer.validatePeerIdentity(peerIdentity);
+    expect(validateIdentity(plainTextIdentity)).toBeUndefined();
+    expect(validateIdentity(certifiedIdentity([certificateName('north', 'b')]))).toBeUndefined();
+    expect(validateIdentity(certifiedIdentity([certificateName('north', 'c')]))).toMatch(
+      /"b" comes with/,
+    );
   });
 
   it('is not required without TLS', () => {
-    expect(objectionToServer(nothingProven, 'north', 'a')).toBeUndefined();
+    expect(validateServerIdentity(plainTextIdentity, 'north', 'a')).toBeUndefined();
   });
 });
 
 describe('a client', () => {
-  const hello = side('a').handshake.hello('raft', 'b');
+  const hello = handshakeSide('a').handshake.hello('raft', 'b');
   const options = { clusterId: 'north', serverId: 'b', storeId: 's', servers: {}, knownStores: {} };
-  const server = (mayEnter?: (token: string) => boolean) =>
-    new Handshake(options, () => {}, mayEnter);
+  const server = (isClientAllowed?: (token: string) => boolean) =>
+    new Handshake(options, () => {}, isClientAllowed);
 
   it('is admitted only with a certificate or the token', () => {
-    const known = server((token) => token === 'secret');
-    const answerTo = (proof: Proof, token: string) =>
-      reasonOf(known.answer({ ...hello, ...client, token }, proof));
-    expect(answerTo(certified([], true), '')).toBe('accepted');
-    expect(answerTo(certified([]), 'secret')).toBe('accepted');
-    expect(answerTo(nothingProven, 'secret')).toBe('accepted');
-    expect(answerTo(certified([certificateName('south', 'a')]), '')).toMatch(/neither/);
-    expect(answerTo(nothingProven, 'guess')).toMatch(/token is wrong/);
-    expect(reasonOf(server().answer({ ...hello, ...client, token: 'secret' }))).toMatch(/is wrong/);
+    const tokenServer = server((token) => token === 'secret');
+    const outcomeFor = (peerIdentity: PeerIdentity, token: string) =>
+      reasonOf(tokenServer.replyTo({ ...hello, ...client, token }, peerIdentity));
+    expect(outcomeFor(certifiedIdentity([], true), '')).toBe('accepted');
+    expect(outcomeFor(certifiedIdentity([]), 'secret')).toBe('accepted');
+    expect(outcomeFor(plainTextIdentity, 'secret')).toBe('accepted');
+    expect(outcomeFor(certifiedIdentity([certificateName('south', 'a')]), '')).toMatch(/neither/);
+    expect(outcomeFor(plainTextIdentity, 'guess')).toMatch(/token is wrong/);
+    expect(reasonOf(server().replyTo({ ...hello, ...client, token: 'secret' }))).toMatch(
+      /is wrong/,
+    );
   });
 
   it('may authenticate with the certificate of a server of the cluster', () => {
-    const named = certified([certificateName('main', 'a')]);
+    const identity = certifiedIdentity([certificateName('main', 'a')]);
     for (const clusterId of ['main', 'main/2']) {
       const group = new Handshake({ ...options, clusterId }, () => {});
-      expect(reasonOf(group.answer({ ...hello, ...client, clusterId }, named))).toBe('accepted');
+      expect(reasonOf(group.replyTo({ ...hello, ...client, clusterId }, identity))).toBe(
+        'accepted',
+      );
     }
   });
 
   it('learns no names from a rejection before it is authenticated', () => {
-    const reason = reasonOf(server().answer({ ...hello, ...client, clusterId: 'south' }));
+    const reason = reasonOf(server().replyTo({ ...hello, ...client, clusterId: 'south' }));
     expect(reason).not.toMatch(/north|south|"b"/);
   });
 
   it('is not recorded as a known server', () => {
-    const met: string[] = [];
+    const notices: string[] = [];
     const handshake = new Handshake(
       options,
-      ({ type }) => met.push(type),
+      ({ type }) => notices.push(type),
       () => true,
     );
-    expect(reasonOf(handshake.answer({ ...hello, ...client, serverId: 'x' }))).toBe('accepted');
-    expect(met).toEqual([]);
+    expect(reasonOf(handshake.replyTo({ ...hello, ...client, serverId: 'x' }))).toBe('accepted');
+    expect(notices).toEqual([]);
   });
 
   it('accepts any authenticated server of its cluster', () => {
-    const introduction = new HandshakeClient('north', 'secret');
-    const named = certified([certificateName('north', 'b')]);
-    const reply = server(() => true).answer(introduction.hello());
-    expect(introduction.objectionToReply(reply, nothingProven)).toBeUndefined();
-    expect(introduction.objectionToReply(reply, named)).toBeUndefined();
-    expect(introduction.objectionToProof(named)).toBeUndefined();
-    const foreign = certified([certificateName('northern', 'b')]);
-    expect(introduction.objectionToProof(foreign)).toMatch(/needs the name raftchart:\/\/north\//);
-    const other = certified([certificateName('north', 'c')]);
-    expect(introduction.objectionToReply(reply, other)).toMatch(/"b" comes with a certificate for/);
-    const refusal = { type: 'refused', reason: 'no' } as const;
-    expect(introduction.objectionToReply(refusal, named)).toBe('it refuses us: no');
-    expect(introduction.objectionToReply({ ...reply, version: 9 } as Reply, named)).toMatch(
+    const dialer = new ClientHandshake('north', 'secret');
+    const identity = certifiedIdentity([certificateName('north', 'b')]);
+    const reply = server(() => true).replyTo(dialer.hello());
+    expect(dialer.validateReply(reply, plainTextIdentity)).toBeUndefined();
+    expect(dialer.validateReply(reply, identity)).toBeUndefined();
+    expect(dialer.validatePeerIdentity(identity)).toBeUndefined();
+    const foreign = certifiedIdentity([certificateName('northern', 'b')]);
+    expect(dialer.validatePeerIdentity(foreign)).toMatch(/needs the name raftchart:\/\/north\//);
+    const other = certifiedIdentity([certificateName('north', 'c')]);
+    expect(dialer.validateReply(reply, other)).toMatch(/"b" comes with a certificate for/);
+    const rejectingReply = { type: 'refused', reason: 'no' } as const;
+    expect(dialer.validateReply(rejectingReply, identity)).toBe('it refuses us: no');
+    expect(dialer.validateReply({ ...reply, version: 9 } as HandshakeReply, identity)).toMatch(
       /version 9/,
     );
   });

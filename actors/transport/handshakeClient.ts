@@ -3,16 +3,21 @@
  * its token only after the server's certificate has been verified.
  */
 import {
-  type Introduction,
-  objectionToVerdict,
+  type DialerHandshake,
   selfDescription,
+  validateAcceptance,
   wireVersions,
 } from './handshake.js';
-import type { Hello, Reply } from './handshakeFormat.js';
-import { certificateName, isCertified, objectionToServer, type Proof } from './handshakeProof.js';
+import type { HandshakeReply, Hello } from './handshakeFormat.js';
+import {
+  certificateName,
+  isCertified,
+  type PeerIdentity,
+  validateServerIdentity,
+} from './handshakeProof.js';
 
 /** The handshake of one client connection. */
-export class HandshakeClient implements Introduction {
+export class ClientHandshake implements DialerHandshake {
   readonly #clusterId: string;
   readonly #token: string;
   featureLevel: number | undefined;
@@ -41,16 +46,16 @@ export class HandshakeClient implements Introduction {
     };
   }
 
-  objectionToProof({ names }: Proof): string | undefined {
+  validatePeerIdentity({ names }: PeerIdentity): string | undefined {
     if (names === undefined || isCertified(names, this.#clusterId, '')) return undefined;
-    const anyServer = certificateName(this.#clusterId, '');
-    return `its certificate is for no server of this cluster: it needs the name ${anyServer}<id>`;
+    const namePrefix = certificateName(this.#clusterId, '');
+    return `its certificate is for no server of this cluster: it needs the name ${namePrefix}<id>`;
   }
 
-  objectionToReply(reply: Reply, proof: Proof): string | undefined {
-    const refusal = objectionToVerdict(reply);
-    if (refusal !== undefined || reply.type === 'refused') return refusal;
+  validateReply(reply: HandshakeReply, peerIdentity: PeerIdentity): string | undefined {
+    const reason = validateAcceptance(reply);
+    if (reason !== undefined || reply.type === 'refused') return reason;
     this.featureLevel = reply.featureLevel;
-    return objectionToServer(proof, this.#clusterId, reply.serverId);
+    return validateServerIdentity(peerIdentity, this.#clusterId, reply.serverId);
   }
 }

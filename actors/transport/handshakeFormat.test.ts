@@ -8,8 +8,8 @@ import {
   decodeReply,
   encodeHello,
   encodeReply,
+  type HandshakeReply,
   type Hello,
-  type Reply,
 } from './handshakeFormat.js';
 
 const version = fc.integer({ min: 0, max: 255 });
@@ -33,7 +33,7 @@ const hellos: fc.Arbitrary<Hello> = fc.record({
   wallMs: fc.maxSafeNat(),
 });
 
-const replies: fc.Arbitrary<Reply> = fc.oneof(
+const replies: fc.Arbitrary<HandshakeReply> = fc.oneof(
   fc.record({
     type: fc.constant('accepted' as const),
     version,
@@ -58,11 +58,11 @@ function bytesOf(write: (writer: ByteWriter) => void): Uint8Array {
 
 const helloBytes = (hello: Hello) => bytesOf((writer) => encodeHello(writer, hello));
 /** The address fields of a server whose membership has never changed. */
-const nowhere = { address: '', configurationIndex: 0 };
+const noAddress = { address: '', configurationIndex: 0 };
 const timeBytes = 8;
-const placeBytes = ({ address }: Hello) =>
+const addressAndTimeBytes = ({ address }: Hello) =>
   bytesOf((writer) => writer.text(address)).length + 8 + timeBytes;
-const replyBytes = (reply: Reply) => bytesOf((writer) => encodeReply(writer, reply));
+const replyBytes = (reply: HandshakeReply) => bytesOf((writer) => encodeReply(writer, reply));
 
 describe('the two frames of a handshake', () => {
   it('round-trip', () => {
@@ -77,39 +77,48 @@ describe('the two frames of a handshake', () => {
 
   it('ignore trailing fields from later versions', () => {
     fc.assert(
-      fc.property(hellos, replies, fc.uint8Array(), (hello, reply, more) => {
-        expect(decodeHello(Uint8Array.of(...helloBytes(hello), ...more))).toEqual(hello);
-        expect(decodeReply(Uint8Array.of(...replyBytes(reply), ...more))).toEqual(reply);
+      fc.property(hellos, replies, fc.uint8Array(), (hello, reply, trailing) => {
+        expect(decodeHello(Uint8Array.of(...helloBytes(hello), ...trailing))).toEqual(hello);
+        expect(decodeReply(Uint8Array.of(...replyBytes(reply), ...trailing))).toEqual(reply);
       }),
       { seed: 1, numRuns: 200 },
     );
   });
 
   it('use defaults for the fields that older releases omit', () => {
-    const said = fc.sample(hellos, { seed: 1, numRuns: 1 })[0]!;
-    const timeless = { ...said, wallMs: 0 };
-    expect(decodeHello(helloBytes(said).subarray(0, -timeBytes))).toEqual(timeless);
-    const hello = { ...timeless, ...nowhere };
+    const sample = fc.sample(hellos, { seed: 1, numRuns: 1 })[0]!;
+    const withoutTime = { ...sample, wallMs: 0 };
+    expect(decodeHello(helloBytes(sample).subarray(0, -timeBytes))).toEqual(withoutTime);
+    const hello = { ...withoutTime, ...noAddress };
     const bytes = helloBytes(hello);
-    expect(decodeHello(bytes.subarray(0, bytes.length - placeBytes(hello)))).toEqual(hello);
+    expect(decodeHello(bytes.subarray(0, bytes.length - addressAndTimeBytes(hello)))).toEqual(
+      hello,
+    );
     const older = { ...hello, founding: '' };
-    expect(decodeHello(helloBytes(older).subarray(0, -placeBytes(older) - 4))).toEqual(older);
+    expect(decodeHello(helloBytes(older).subarray(0, -addressAndTimeBytes(older) - 4))).toEqual(
+      older,
+    );
     const removed = { type: 'refused', reason: 'gone', cause: 'removed' } as const;
-    const { cause: _, ...unexplained } = removed;
-    expect(decodeReply(replyBytes(removed).subarray(0, -1))).toEqual(unexplained);
+    const { cause: _, ...withoutCause } = removed;
+    expect(decodeReply(replyBytes(removed).subarray(0, -1))).toEqual(withoutCause);
   });
 
   it('are rejected if they are truncated or random', () => {
     fc.assert(
       fc.property(hellos, replies, fc.nat(), fc.uint8Array(), (hello, reply, cut, random) => {
-        const [first, second] = [helloBytes(hello), replyBytes(reply)];
-        const withoutPlace = first.length - placeBytes(hello);
+        const [encodedHello, encodedReply] = [helloBytes(hello), replyBytes(reply)];
+        const lengthWithoutAddress = encodedHello.length - addressAndTimeBytes(hello);
         const founding = bytesOf((writer) => writer.text(hello.founding));
-        const at = cut % first.length;
-        const ends = [first.length - timeBytes, withoutPlace, withoutPlace - founding.length];
-        if (!ends.includes(at)) expect(() => decodeHello(first.subarray(0, at))).toThrow(WireError);
-        const end = second.length - (reply.type === 'refused' ? 1 : 0);
-        expect(() => decodeReply(second.subarray(0, cut % end))).toThrow(WireError);
+        const length = cut % encodedHello.length;
+        const validLengths = [
+          encodedHello.length - timeBytes,
+          lengthWithoutAddress,
+          lengthWithoutAddress - founding.length,
+        ];
+        if (!validLengths.includes(length))
+          expect(() => decodeHello(encodedHello.subarray(0, length))).toThrow(WireError);
+        const end = encodedReply.length - (reply.type === 'refused' ? 1 : 0);
+        expect(() => decodeReply(encodedReply.subarray(0, cut % end))).toThrow(WireError);
         expect(() => decodeHello(random)).toThrow(WireError);
         expect(() => decodeReply(random)).toThrow(WireError);
       }),

@@ -55,7 +55,7 @@ export interface Hello {
 export const tokenBytesMax = 1024;
 
 /** The listener's response to a hello: an acceptance with its own identity, or a rejection. */
-export type Reply =
+export type HandshakeReply =
   | {
       readonly type: 'accepted';
       /** The negotiated wire version. */
@@ -137,7 +137,7 @@ export function decodeHello(body: Uint8Array): Hello {
 }
 
 /** Appends a reply as a frame body. */
-export function encodeReply(writer: ByteWriter, reply: Reply): void {
+export function encodeReply(writer: ByteWriter, reply: HandshakeReply): void {
   writer.u32(magic);
   if (reply.type === 'refused') {
     writer.u8(refusedCode);
@@ -154,7 +154,7 @@ export function encodeReply(writer: ByteWriter, reply: Reply): void {
 }
 
 /** Decodes a reply. Throws a WireError for invalid input. */
-export function decodeReply(body: Uint8Array): Reply {
+export function decodeReply(body: Uint8Array): HandshakeReply {
   return withWireErrors(() => {
     const reader = new ByteReader(body);
     readMagic(reader);

@@ -3,11 +3,11 @@ import type { ServerId } from '../../machines/entry.js';
 import { quoted } from '../oneLine.js';
 
 /** Derived from the connection itself, never from data that the peer sends over it. */
-export interface Proof {
+export interface PeerIdentity {
   /** The certificate's URIs if the server CA signed it, otherwise empty. Undefined without TLS. */
   readonly names: ReadonlySet<string> | undefined;
   /** Why the certificate is invalid. Undefined if it is valid, and without TLS. */
-  readonly flaw: string | undefined;
+  readonly certificateError: string | undefined;
   /** Whether the certificate is accepted for clients. */
   readonly isClient: boolean;
   /** Whether the peer is on this machine. */
@@ -15,7 +15,11 @@ export interface Proof {
 }
 
 /** The identity of a peer without TLS. Its claimed server id is trusted as it is. */
-export const nothingProven: Proof = { names: undefined, flaw: undefined, isClient: false };
+export const plainTextIdentity: PeerIdentity = {
+  names: undefined,
+  certificateError: undefined,
+  isClient: false,
+};
 
 /** Returns the URI that identifies a server among a certificate's subject alternative names. */
 export function certificateName(clusterId: string, serverId: ServerId): string {
@@ -31,15 +35,17 @@ export function isCertified(
   clusterId: string,
   serverId: ServerId,
 ): boolean {
-  const whole = clusterId.replace(/\/\d+$/u, '');
-  const wanted = [clusterId, whole].map((cluster) => certificateName(cluster, serverId));
-  if (serverId !== '') return wanted.some((name) => names.has(name));
-  return [...names].some((name) => wanted.some((begin) => name.startsWith(begin)));
+  const parentClusterId = clusterId.replace(/\/\d+$/u, '');
+  const acceptedNames = [clusterId, parentClusterId].map((cluster) =>
+    certificateName(cluster, serverId),
+  );
+  if (serverId !== '') return acceptedNames.some((name) => names.has(name));
+  return [...names].some((name) => acceptedNames.some((prefix) => name.startsWith(prefix)));
 }
 
 /** Checks that the peer's certificate is for `serverId`. Returns a rejection reason, if any. */
-export function objectionToServer(
-  { names, flaw }: Proof,
+export function validateServerIdentity(
+  { names, certificateError }: PeerIdentity,
   clusterId: string,
   serverId: ServerId,
 ): string | undefined {
@@ -47,8 +53,8 @@ export function objectionToServer(
   const server = quoted(serverId);
   const name = certificateName(clusterId, serverId);
   if (isCertified(names, clusterId, serverId)) return undefined;
-  if (flaw !== undefined)
-    return `${server} has not proven who it is: ${flaw}; it needs a certificate for ${name}`;
-  const found = names.size === 0 ? 'no server' : [...names].map(quoted).join(', ');
-  return `${server} comes with a certificate for ${found}; it needs one for ${name}`;
+  if (certificateError !== undefined)
+    return `${server} is not authenticated: ${certificateError}; it needs a certificate for ${name}`;
+  const presentedNames = names.size === 0 ? 'no server' : [...names].map(quoted).join(', ');
+  return `${server} comes with a certificate for ${presentedNames}; it needs one for ${name}`;
 }

@@ -1,11 +1,11 @@
 /** Helpers for handshake tests: one side of a handshake, and TLS identities. */
 import { Handshake } from './handshake.js';
-import type { Reply } from './handshakeFormat.js';
-import type { Proof } from './handshakeProof.js';
+import type { HandshakeReply } from './handshakeFormat.js';
+import type { PeerIdentity } from './handshakeProof.js';
 import type { TransportOptions } from './transport.js';
 
 /** Creates one server of three, and records its notices in `notices`. */
-export function side(serverId: string, changes: Partial<TransportOptions> = {}) {
+export function handshakeSide(serverId: string, overrides: Partial<TransportOptions> = {}) {
   const met: string[] = [];
   const options: TransportOptions = {
     clusterId: 'north',
@@ -13,7 +13,7 @@ export function side(serverId: string, changes: Partial<TransportOptions> = {}) 
     storeId: `store ${serverId}`,
     servers: { a: 'a:1', b: 'b:1', c: 'c:1' },
     knownStores: {},
-    ...changes,
+    ...overrides,
   };
   const handshake = new Handshake(options, (notice) => {
     if (notice.type === 'metStore') met.push(`${notice.serverId}: ${notice.storeId}`);
@@ -23,11 +23,11 @@ export function side(serverId: string, changes: Partial<TransportOptions> = {}) 
 }
 
 /** Returns the identity of a peer whose certificate has these names. */
-export function certified(names: readonly string[], isClient = false): Proof {
-  return { names: new Set(names), flaw: undefined, isClient };
+export function certifiedIdentity(names: readonly string[], isClient = false): PeerIdentity {
+  return { names: new Set(names), certificateError: undefined, isClient };
 }
 
 /** Returns the rejection reason, or `accepted`. */
-export function reasonOf(reply: Reply): string {
+export function reasonOf(reply: HandshakeReply): string {
   return reply.type === 'refused' ? reply.reason : 'accepted';
 }

@@ -1,33 +1,33 @@
 /** Tests of which peers a server admits, and at which addresses it dials them. */
 import { describe, expect, it } from 'vitest';
-import type { Hello, Reply } from './handshakeFormat.js';
-import { certificateName, nothingProven } from './handshakeProof.js';
-import { certified, reasonOf, side } from './handshakeSide.fixture.js';
+import type { HandshakeReply, Hello } from './handshakeFormat.js';
+import { certificateName, plainTextIdentity } from './handshakeProof.js';
+import { certifiedIdentity, handshakeSide, reasonOf } from './handshakeSide.fixture.js';
 import type { Newcomer, Reach, TransportOptions } from './transport.js';
 
 /** The address fields of a server whose membership has never changed. */
-const nowhere = { address: '', configurationIndex: 0 };
+const noAddress = { address: '', configurationIndex: 0 };
 
 /** Returns a membership of a, b and c, with `overrides` applied. */
-function logOf(changes: Partial<Reach> = {}): Reach {
+function membershipOf(overrides: Partial<Reach> = {}): Reach {
   const servers = { a: 'a:1', b: 'b:1', c: 'c:1' };
   const rest = { stores: {}, retired: [], level: 3, founding: 'a,b,c', index: 9 };
-  return { servers, ...rest, ...changes };
+  return { servers, ...rest, ...overrides };
 }
 
 describe('a handshake, once members have changed,', () => {
-  const hello = side('a').handshake.hello('raft', 'b');
-  function following(log: Partial<Reach> = {}, options: Partial<TransportOptions> = {}) {
-    const b = side('b', options);
-    b.handshake.known.reach(logOf(log));
+  const hello = handshakeSide('a').handshake.hello('raft', 'b');
+  function serverWithMembership(log: Partial<Reach> = {}, options: Partial<TransportOptions> = {}) {
+    const b = handshakeSide('b', options);
+    b.handshake.knownServers.setMembership(membershipOf(log));
     return {
       ...b,
-      answer: (changes: Partial<Hello>) => b.handshake.answer({ ...hello, ...changes }),
+      answer: (overrides: Partial<Hello>) => b.handshake.replyTo({ ...hello, ...overrides }),
     };
   }
 
   it('informs a removed server of its removal, if it is from this cluster', () => {
-    const { answer } = following({ retired: ['d'] });
+    const { answer } = serverWithMembership({ retired: ['d'] });
     const reason =
       '"d" was permanently removed from this cluster; to join again it needs another id';
     expect(answer({ serverId: 'd' })).toEqual({ type: 'refused', reason, cause: 'removed' });
@@ -41,46 +41,48 @@ describe('a handshake, once members have changed,', () => {
   });
 
   it('emits a notice when the reply says that this server was removed', () => {
-    const d = side('d');
+    const d = handshakeSide('d');
     const reply = { type: 'refused', reason: 'gone', cause: 'removed' } as const;
-    expect(d.handshake.objectionToReply(reply, 'b')).toBe('it refuses us: gone');
+    expect(d.handshake.validateReply(reply, 'b')).toBe('it refuses us: gone');
     expect(d.met).toEqual(['removed']);
   });
 
   it('rejects a release that is too old for the log, on either side', () => {
-    const { handshake, answer } = following();
+    const { handshake, answer } = serverWithMembership();
     const reason = '"a" runs a release that is too old for this cluster; upgrade it';
     expect(reasonOf(answer({ featureLevel: 2 }))).toBe(reason);
-    const reply = side('a').handshake.answer(handshake.hello('raft', 'a'));
-    expect(handshake.objectionToReply({ ...reply, featureLevel: 2 } as Reply, 'a')).toBe(reason);
-    expect(handshake.objectionToReply(reply, 'a')).toBeUndefined();
+    const reply = handshakeSide('a').handshake.replyTo(handshake.hello('raft', 'a'));
+    expect(handshake.validateReply({ ...reply, featureLevel: 2 } as HandshakeReply, 'a')).toBe(
+      reason,
+    );
+    expect(handshake.validateReply(reply, 'a')).toBeUndefined();
   });
 
   it('prefers the store id in the log to the one from earlier handshakes', () => {
-    const { answer, handshake } = following(
+    const { answer, handshake } = serverWithMembership(
       { stores: { a: 'new' } },
       { knownStores: { a: 'old' } },
     );
     expect(reasonOf(answer({ storeId: 'old' }))).toMatch(/was known with store "new"/u);
     expect(reasonOf(answer({ storeId: 'new' }))).toBe('accepted');
-    handshake.known.reach(logOf({ stores: { a: 'newer' } }));
-    expect(handshake.known.mayStay('a')).toBe(false);
+    handshake.knownServers.setMembership(membershipOf({ stores: { a: 'newer' } }));
+    expect(handshake.knownServers.isAllowed('a')).toBe(false);
   });
 
   it('admits an unknown server with a newer configuration, until the local log catches up', () => {
-    const { answer, handshake } = following();
-    const stranger = { serverId: 'd', address: 'd:1' };
-    const refusal = '"b" knows of no server "d"; add it to the cluster first';
-    expect(reasonOf(answer({ ...stranger, configurationIndex: 9 }))).toBe(refusal);
-    expect(reasonOf(answer({ ...stranger, configurationIndex: 10 }))).toBe('accepted');
-    expect(handshake.known.addressesOf('d')).toEqual(['d:1']);
-    expect(handshake.known.mayStay('d')).toBe(true);
-    handshake.known.reach(logOf({ index: 12 }));
-    expect(handshake.known.mayStay('d')).toBe(false);
+    const { answer, handshake } = serverWithMembership();
+    const unknownServer = { serverId: 'd', address: 'd:1' };
+    const rejection = '"b" knows of no server "d"; add it to the cluster first';
+    expect(reasonOf(answer({ ...unknownServer, configurationIndex: 9 }))).toBe(rejection);
+    expect(reasonOf(answer({ ...unknownServer, configurationIndex: 10 }))).toBe('accepted');
+    expect(handshake.knownServers.addressesOf('d')).toEqual(['d:1']);
+    expect(handshake.knownServers.isAllowed('d')).toBe(true);
+    handshake.knownServers.setMembership(membershipOf({ index: 12 }));
+    expect(handshake.knownServers.isAllowed('d')).toBe(false);
   });
 
   it('limits the number of unknown servers', () => {
-    const { answer } = following();
+    const { answer } = serverWithMembership();
     const replies = Array.from({ length: 65 }, (_, i) =>
       reasonOf(answer({ serverId: `s${i}`, address: 'x:1', configurationIndex: 10 })),
     );
@@ -89,59 +91,61 @@ describe('a handshake, once members have changed,', () => {
   });
 
   it('sends its own address, and dials others at their newest known address', () => {
-    const { handshake, answer } = following({ servers: { a: 'a:2', b: 'b:2' } });
-    expect(side('b').handshake.hello('raft', 'a')).toMatchObject(nowhere);
-    const place = { address: 'b:2', configurationIndex: 9 };
-    expect(handshake.hello('raft', 'a')).toMatchObject(place);
-    expect(handshake.firstMeeting('d', () => {}).hello()).toMatchObject({ address: '' });
-    expect(handshake.known.addressesOf('a')).toEqual(['a:2', 'a:1']);
+    const { handshake, answer } = serverWithMembership({ servers: { a: 'a:2', b: 'b:2' } });
+    expect(handshakeSide('b').handshake.hello('raft', 'a')).toMatchObject(noAddress);
+    const ownAddress = { address: 'b:2', configurationIndex: 9 };
+    expect(handshake.hello('raft', 'a')).toMatchObject(ownAddress);
+    expect(handshake.joinHandshake('d', () => {}).hello()).toMatchObject({ address: '' });
+    expect(handshake.knownServers.addressesOf('a')).toEqual(['a:2', 'a:1']);
     answer({ address: 'a:0', configurationIndex: 8 });
-    expect(handshake.known.addressesOf('a')).toEqual(['a:2', 'a:1']);
+    expect(handshake.knownServers.addressesOf('a')).toEqual(['a:2', 'a:1']);
     answer({ address: 'a:3', configurationIndex: 10 });
-    expect(handshake.known.addressesOf('a')).toEqual(['a:3', 'a:1']);
+    expect(handshake.knownServers.addressesOf('a')).toEqual(['a:3', 'a:1']);
   });
 });
 
 describe('a joining server', () => {
-  const newcomer = () => side('d', { servers: { d: 'd:1' }, isNewcomer: true });
-  const named = { serverId: 'x', receiverId: 'd', address: 'x:1', configurationIndex: 9 };
-  const hello = { ...side('a').handshake.hello('raft', 'd'), ...named };
+  const joiningServer = () => handshakeSide('d', { servers: { d: 'd:1' }, isNewcomer: true });
+  const helloFields = { serverId: 'x', receiverId: 'd', address: 'x:1', configurationIndex: 9 };
+  const hello = { ...handshakeSide('a').handshake.hello('raft', 'd'), ...helloFields };
 
   it('admits every server of its cluster, and dials none before that', () => {
-    const { handshake, met } = newcomer();
-    expect([...handshake.known.servers]).toEqual([]);
-    expect(reasonOf(handshake.answer({ ...hello, clusterId: 'south' }))).toMatch(/"south"/u);
-    expect(reasonOf(handshake.answer(hello))).toBe('accepted');
-    expect(reasonOf(handshake.answer({ ...hello, storeId: 'other' }))).toBe('accepted');
-    expect(handshake.known.addressesOf('x')).toEqual(['x:1']);
+    const { handshake, met } = joiningServer();
+    expect([...handshake.knownServers.servers]).toEqual([]);
+    expect(reasonOf(handshake.replyTo({ ...hello, clusterId: 'south' }))).toMatch(/"south"/u);
+    expect(reasonOf(handshake.replyTo(hello))).toBe('accepted');
+    expect(reasonOf(handshake.replyTo({ ...hello, storeId: 'other' }))).toBe('accepted');
+    expect(handshake.knownServers.addressesOf('x')).toEqual(['x:1']);
     expect(met).toEqual([]);
   });
 
   it('still requires a peer to have a matching certificate', () => {
-    const proof = certified([certificateName('north', 'y')]);
-    expect(reasonOf(newcomer().handshake.answer(hello, proof))).toMatch(/"x" comes with/u);
+    const peerIdentity = certifiedIdentity([certificateName('north', 'y')]);
+    expect(reasonOf(joiningServer().handshake.replyTo(hello, peerIdentity))).toMatch(
+      /"x" comes with/u,
+    );
   });
 
   it('behaves like any other server once it has the log', () => {
-    const { handshake } = newcomer();
-    handshake.known.reach(logOf());
-    expect(handshake.known.founding).toBe('a,b,c');
-    expect(reasonOf(handshake.answer({ ...hello, configurationIndex: 3 }))).toMatch(
+    const { handshake } = joiningServer();
+    handshake.knownServers.setMembership(membershipOf());
+    expect(handshake.knownServers.founding).toBe('a,b,c');
+    expect(reasonOf(handshake.replyTo({ ...hello, configurationIndex: 3 }))).toMatch(
       /no server "x"/u,
     );
   });
 
   it('reports its store id and feature level, and is rejected if its store has changed', () => {
-    const met: Newcomer[] = [];
-    const meet = (knownStores: Record<string, string>) => {
-      const introduction = side('a', { knownStores }).handshake.firstMeeting('d', (one) =>
-        met.push(one),
+    const joiningInfos: Newcomer[] = [];
+    const shakeHands = (knownStores: Record<string, string>) => {
+      const dialer = handshakeSide('a', { knownStores }).handshake.joinHandshake('d', (info) =>
+        joiningInfos.push(info),
       );
-      const reply = newcomer().handshake.answer(introduction.hello());
-      return introduction.objectionToReply(reply, nothingProven);
+      const reply = joiningServer().handshake.replyTo(dialer.hello());
+      return dialer.validateReply(reply, plainTextIdentity);
     };
-    expect(meet({})).toBeUndefined();
-    expect(met).toEqual([{ storeId: 'store d', featureLevel: 3 }]);
-    expect(meet({ d: 'before' })).toMatch(/was known with store "before"/u);
+    expect(shakeHands({})).toBeUndefined();
+    expect(joiningInfos).toEqual([{ storeId: 'store d', featureLevel: 3 }]);
+    expect(shakeHands({ d: 'before' })).toMatch(/was known with store "before"/u);
   });
 });

@@ -11,7 +11,7 @@ import { quoted } from '../oneLine.js';
 import type { Reach, TransportOptions } from './transport.js';
 
 /** What a peer states about itself in a handshake. */
-export interface Said {
+export interface PeerInfo {
   readonly storeId: string;
   readonly featureLevel: number;
   /** The peer's address according to its own log; empty if the log has none. */
@@ -21,36 +21,36 @@ export interface Said {
 }
 
 /** Limit on admitted unknown servers: more than any cluster has, but few enough to dial. */
-const strangersMax = 64;
+const unknownServersMax = 64;
 
 /** One server's peer table: addresses, store ids and feature levels. */
 export class KnownServers {
   /** The feature level of each peer, from its latest handshake. */
   readonly featureLevels = new Map<ServerId, number>();
-  readonly #id: ServerId;
+  readonly #ownId: ServerId;
   /** What each peer stated in its latest successful handshake. */
-  readonly #said = new Map<ServerId, Said>();
-  readonly #stores: Map<ServerId, string>;
+  readonly #peerInfo = new Map<ServerId, PeerInfo>();
+  readonly #storeIds: Map<ServerId, string>;
   /** The addresses that this server was started with. */
-  readonly #started: ReadonlyMap<ServerId, string>;
-  #reach: Pick<Reach, 'founding' | 'level' | 'index'>;
+  readonly #startupAddresses: ReadonlyMap<ServerId, string>;
+  #membership: Pick<Reach, 'founding' | 'level' | 'index'>;
   #addresses: ReadonlyMap<ServerId, string>;
   #retired: ReadonlySet<ServerId> = new Set();
-  #isNewcomer: boolean;
+  #isJoining: boolean;
 
   constructor(options: TransportOptions) {
     const { serverId, servers, knownStores, founding = '', isNewcomer = false } = options;
-    this.#id = serverId;
-    this.#started = new Map(Object.entries(servers));
-    this.#addresses = isNewcomer ? new Map() : this.#started;
-    this.#stores = new Map(Object.entries(knownStores));
-    this.#reach = { founding, level: 0, index: 0 };
-    this.#isNewcomer = isNewcomer;
+    this.#ownId = serverId;
+    this.#startupAddresses = new Map(Object.entries(servers));
+    this.#addresses = isNewcomer ? new Map() : this.#startupAddresses;
+    this.#storeIds = new Map(Object.entries(knownStores));
+    this.#membership = { founding, level: 0, index: 0 };
+    this.#isJoining = isNewcomer;
   }
 
   /** The cluster's bootstrap fingerprint; empty if unknown. */
   get founding(): string {
-    return this.#reach.founding;
+    return this.#membership.founding;
   }
 
   /** The servers to dial, including this one. */
@@ -59,19 +59,19 @@ export class KnownServers {
   }
 
   /** This server's own address and configuration index, for its hello. */
-  get place(): Pick<Said, 'address' | 'configurationIndex'> {
-    const { index } = this.#reach;
-    const address = index === 0 ? '' : (this.#addresses.get(this.#id) ?? '');
+  get ownAddress(): Pick<PeerInfo, 'address' | 'configurationIndex'> {
+    const { index } = this.#membership;
+    const address = index === 0 ? '' : (this.#addresses.get(this.#ownId) ?? '');
     return { address, configurationIndex: index };
   }
 
   /** Adopts the membership from the log. Its store ids override those seen in handshakes. */
-  reach(reach: Reach): void {
-    this.#reach = { ...reach, founding: reach.founding || this.founding };
-    this.#addresses = new Map(Object.entries(reach.servers));
-    for (const [id, storeId] of Object.entries(reach.stores)) this.#stores.set(id, storeId);
-    this.#retired = new Set(reach.retired);
-    this.#isNewcomer = false;
+  setMembership(membership: Reach): void {
+    this.#membership = { ...membership, founding: membership.founding || this.founding };
+    this.#addresses = new Map(Object.entries(membership.servers));
+    for (const [id, storeId] of Object.entries(membership.stores)) this.#storeIds.set(id, storeId);
+    this.#retired = new Set(membership.retired);
+    this.#isJoining = false;
   }
 
   isRetired(id: ServerId): boolean {
@@ -85,44 +85,45 @@ export class KnownServers {
    */
   addressesOf(id: ServerId): readonly string[] {
     if (this.#retired.has(id)) return [];
-    const listed = this.#addresses.get(id);
-    const said = this.#said.get(id);
-    const isNewer = said !== undefined && (listed === undefined || this.#isFurther(said));
-    const latest = isNewer && said.address !== '' ? said.address : listed;
+    const configuredAddress = this.#addresses.get(id);
+    const info = this.#peerInfo.get(id);
+    const isNewer =
+      info !== undefined && (configuredAddress === undefined || this.#hasNewerConfiguration(info));
+    const latest = isNewer && info.address !== '' ? info.address : configuredAddress;
     if (latest === undefined) return [];
-    return [...new Set([latest, this.#started.get(id) ?? latest])];
+    return [...new Set([latest, this.#startupAddresses.get(id) ?? latest])];
   }
 
   /** Whether connections to this server may be kept or opened. */
-  mayStay(id: ServerId): boolean {
+  isAllowed(id: ServerId): boolean {
     if (this.#retired.has(id)) return false;
-    const said = this.#said.get(id);
-    return said === undefined ? this.#addresses.has(id) : this.objectionTo(id, said) === undefined;
+    const info = this.#peerInfo.get(id);
+    return info === undefined ? this.#addresses.has(id) : this.validatePeer(id, info) === undefined;
   }
 
   /** Checks whether a server of this cluster may connect. Returns a rejection reason, if any. */
-  objectionTo(id: ServerId, said: Said): string | undefined {
-    const isExpected = this.#isNewcomer || this.#isFurther(said);
-    if (!this.#addresses.has(id) && (!isExpected || this.#isCrowdedFor(id))) {
+  validatePeer(id: ServerId, info: PeerInfo): string | undefined {
+    const isExpected = this.#isJoining || this.#hasNewerConfiguration(info);
+    if (!this.#addresses.has(id) && (!isExpected || this.#exceedsUnknownLimit(id))) {
       const remedy =
-        this.#reach.index > 0
+        this.#membership.index > 0
           ? 'add it to the cluster first'
           : 'every server must be given the same servers';
-      return `${quoted(this.#id)} knows of no server ${quoted(id)}; ${remedy}`;
+      return `${quoted(this.#ownId)} knows of no server ${quoted(id)}; ${remedy}`;
     }
-    if (said.featureLevel < this.#reach.level)
+    if (info.featureLevel < this.#membership.level)
       return `${quoted(id)} runs a release that is too old for this cluster; upgrade it`;
-    return this.objectionToStore(id, said.storeId);
+    return this.validateStoreId(id, info.storeId);
   }
 
   /** Checks that a server still has its known store id. Returns a rejection reason, if any. */
-  objectionToStore(id: ServerId, storeId: string): string | undefined {
-    const known = this.#stores.get(id);
+  validateStoreId(id: ServerId, storeId: string): string | undefined {
+    const knownStoreId = this.#storeIds.get(id);
     // A joining server has no log yet, so it cannot know which store id is right.
-    if (this.#isNewcomer || known === undefined || known === storeId) return undefined;
+    if (this.#isJoining || knownStoreId === undefined || knownStoreId === storeId) return undefined;
     const server = quoted(id);
     return (
-      `${server} was known with store ${quoted(known)} and comes with ${quoted(storeId)}: ` +
+      `${server} was known with store ${quoted(knownStoreId)} and comes with ${quoted(storeId)}: ` +
       'its folder was emptied or replaced; ' +
       'restore its folder, or replace this server by a new one ("raftchart member replace", in ' +
       'programs changeMembers)'
@@ -130,27 +131,29 @@ export class KnownServers {
   }
 
   /** Records a successful handshake. Returns true if the peer's store id was not known before. */
-  remember(id: ServerId, said: Said): boolean {
-    this.#said.set(id, said);
-    this.featureLevels.set(id, said.featureLevel);
-    if (this.#isNewcomer || this.#stores.has(id)) return false;
-    this.#stores.set(id, said.storeId);
+  recordPeer(id: ServerId, info: PeerInfo): boolean {
+    this.#peerInfo.set(id, info);
+    this.featureLevels.set(id, info.featureLevel);
+    if (this.#isJoining || this.#storeIds.has(id)) return false;
+    this.#storeIds.set(id, info.storeId);
     return true;
   }
 
   /** Combines a reply, which carries no address, with what the peer's last hello stated. */
-  answered(id: ServerId, answer: Pick<Said, 'storeId' | 'featureLevel'>): Said {
-    const { storeId, featureLevel } = answer;
-    const { address = '', configurationIndex = 0 } = this.#said.get(id) ?? {};
+  infoFromReply(id: ServerId, reply: Pick<PeerInfo, 'storeId' | 'featureLevel'>): PeerInfo {
+    const { storeId, featureLevel } = reply;
+    const { address = '', configurationIndex = 0 } = this.#peerInfo.get(id) ?? {};
     return { storeId, featureLevel, address, configurationIndex };
   }
 
-  #isFurther({ configurationIndex }: Said): boolean {
-    return configurationIndex > this.#reach.index;
+  #hasNewerConfiguration({ configurationIndex }: PeerInfo): boolean {
+    return configurationIndex > this.#membership.index;
   }
 
-  #isCrowdedFor(id: ServerId): boolean {
-    const strangers = [...this.#said.keys()].filter((other) => !this.#addresses.has(other));
-    return strangers.length >= strangersMax && !strangers.includes(id);
+  #exceedsUnknownLimit(id: ServerId): boolean {
+    const unknownServers = [...this.#peerInfo.keys()].filter(
+      (peerId) => !this.#addresses.has(peerId),
+    );
+    return unknownServers.length >= unknownServersMax && !unknownServers.includes(id);
   }
 }

@@ -1,7 +1,7 @@
 /** An in-process forward stream with the same guarantees as one over TCP. */
 import type { Subject } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
-import type { MemoryPost } from './memoryPost.js';
+import type { DeliveryQueue } from './memoryPost.js';
 import { answers, PendingAnswers, requestsMaxDefault, type TakeAnswer } from './pendingAnswers.js';
 import type { Forwarded, ForwardRequest, ForwardStream } from './transport.js';
 
@@ -10,51 +10,51 @@ export interface StreamEnd {
   readonly serverId: ServerId;
   readonly isOpen: boolean;
   readonly forwarded$: Subject<Forwarded>;
-  keep(stream: MemoryForwardStream): void;
-  forget(stream: MemoryForwardStream): void;
+  addStream(stream: MemoryForwardStream): void;
+  removeStream(stream: MemoryForwardStream): void;
 }
 
 /** A stream between two transports of one network. */
 export class MemoryForwardStream implements ForwardStream {
-  readonly #post: MemoryPost;
+  readonly #queue: DeliveryQueue;
   readonly #from: StreamEnd;
   readonly #to: StreamEnd | undefined;
   readonly #term: number;
   readonly #pending = new PendingAnswers();
   /** By request id, the callback to run if the stream closes before the response. */
-  readonly #whenGone = new Map<number, () => void>();
+  readonly #disconnectCallbacks = new Map<number, () => void>();
   #isOpen: boolean;
 
   /** If `to` is undefined, the stream is closed from the start. */
-  constructor(post: MemoryPost, from: StreamEnd, to: StreamEnd | undefined, term: number) {
-    this.#post = post;
+  constructor(queue: DeliveryQueue, from: StreamEnd, to: StreamEnd | undefined, term: number) {
+    this.#queue = queue;
     this.#from = from;
     this.#to = to;
     this.#term = term;
     this.#isOpen = to !== undefined;
-    if (to !== undefined) for (const end of [from, to]) end.keep(this);
+    if (to !== undefined) for (const end of [from, to]) end.addStream(this);
   }
 
-  isBetween(one: ServerId, other: ServerId): boolean {
+  isBetween(serverA: ServerId, serverB: ServerId): boolean {
     const ends = [this.#from.serverId, this.#to?.serverId];
-    return ends.includes(one) && ends.includes(other);
+    return ends.includes(serverA) && ends.includes(serverB);
   }
 
-  request(request: ForwardRequest, answer: TakeAnswer): void {
-    if (!this.#isOpen) return this.#post.run(() => answer(answers.notConnected));
+  request(request: ForwardRequest, onResponse: TakeAnswer): void {
+    if (!this.#isOpen) return this.#queue.run(() => onResponse(answers.notConnected));
     if (this.#pending.size >= requestsMaxDefault)
-      return this.#post.run(() => answer(answers.overloaded));
-    const id = this.#pending.add(answer);
-    this.#post.run(() => this.#deliver(id, request));
+      return this.#queue.run(() => onResponse(answers.overloaded));
+    const id = this.#pending.add(onResponse);
+    this.#queue.run(() => this.#deliver(id, request));
   }
 
   close(): void {
     this.#isOpen = false;
-    this.#from.forget(this);
-    this.#to?.forget(this);
-    const whenGone = [...this.#whenGone.values()];
-    this.#whenGone.clear();
-    for (const run of whenGone) this.#post.run(run);
+    this.#from.removeStream(this);
+    this.#to?.removeStream(this);
+    const callbacks = [...this.#disconnectCallbacks.values()];
+    this.#disconnectCallbacks.clear();
+    for (const run of callbacks) this.#queue.run(run);
     this.#pending.settleAll(answers.streamEnded);
   }
 
@@ -63,7 +63,7 @@ export class MemoryForwardStream implements ForwardStream {
     const { forwarded$ } = this.#to!;
     if (!forwarded$.observed) return void this.#pending.settle(id, answers.nobodyListens);
     const { kind, sessionId, sequence, firstUnacknowledged, bytes, answerBytesMax } = request;
-    let isAnswered = false;
+    let hasResponded = false;
     forwarded$.next({
       kind,
       sessionId,
@@ -72,15 +72,15 @@ export class MemoryForwardStream implements ForwardStream {
       bytes,
       answerBytesMax,
       term: this.#term,
-      answer: (answer) => {
-        isAnswered = true;
-        this.#whenGone.delete(id);
-        this.#post.run(() => this.#pending.settle(id, answer));
+      answer: (response) => {
+        hasResponded = true;
+        this.#disconnectCallbacks.delete(id);
+        this.#queue.run(() => this.#pending.settle(id, response));
       },
       whenGone: (run) => {
-        if (isAnswered) return;
-        if (this.#isOpen) this.#whenGone.set(id, run);
-        else this.#post.run(run);
+        if (hasResponded) return;
+        if (this.#isOpen) this.#disconnectCallbacks.set(id, run);
+        else this.#queue.run(run);
       },
     });
   }

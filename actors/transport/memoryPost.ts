@@ -8,13 +8,13 @@ export interface Receiver {
 }
 
 /** Delivers messages and runs tasks in order, always asynchronously. */
-export class MemoryPost {
+export class DeliveryQueue {
   readonly #defer: Clock['defer'];
   /** Parallel arrays avoid allocating an object per message. */
   #receivers: Receiver[] = [];
   #messages: Message[] = [];
-  #errands: (() => void)[] = [];
-  #isDeferred = false;
+  #tasks: (() => void)[] = [];
+  #isDeliveryScheduled = false;
 
   constructor(defer: Clock['defer']) {
     this.#defer = defer;
@@ -24,31 +24,31 @@ export class MemoryPost {
   send(to: Receiver, message: Message): void {
     this.#receivers.push(to);
     this.#messages.push(message);
-    if (!this.#isDeferred) this.#deferDelivery();
+    if (!this.#isDeliveryScheduled) this.#scheduleDelivery();
   }
 
   /**
    * Runs `task` in a later tick, after earlier tasks and after the messages queued in this tick.
    */
-  run(errand: () => void): void {
-    this.#errands.push(errand);
-    if (!this.#isDeferred) this.#deferDelivery();
+  run(task: () => void): void {
+    this.#tasks.push(task);
+    if (!this.#isDeliveryScheduled) this.#scheduleDelivery();
   }
 
-  #deferDelivery(): void {
-    this.#isDeferred = true;
+  #scheduleDelivery(): void {
+    this.#isDeliveryScheduled = true;
     this.#defer(() => this.#deliver());
   }
 
   #deliver(): void {
     const receivers = this.#receivers;
     const messages = this.#messages;
-    const errands = this.#errands;
+    const tasks = this.#tasks;
     this.#receivers = [];
     this.#messages = [];
-    this.#errands = [];
-    this.#isDeferred = false;
+    this.#tasks = [];
+    this.#isDeliveryScheduled = false;
     for (let i = 0; i < receivers.length; i++) receivers[i]!.receive(messages[i]!);
-    for (const errand of errands) errand();
+    for (const task of tasks) task();
   }
 }

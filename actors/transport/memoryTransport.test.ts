@@ -32,13 +32,13 @@ describe('memoryTransport, as a transport', () => {
 
 /** Returns a network whose ticks the test runs manually. */
 function steppedNetwork() {
-  let due: (() => void)[] = [];
-  const network = memoryNetwork({ defer: (run) => due.push(run) });
+  let scheduled: (() => void)[] = [];
+  const network = memoryNetwork({ defer: (run) => scheduled.push(run) });
   const turn = () => {
-    const now = due;
-    due = [];
-    for (const run of now) run();
-    return now.length;
+    const callbacks = scheduled;
+    scheduled = [];
+    for (const run of callbacks) run();
+    return callbacks.length;
   };
   const open = (id: string): Transport & { arrived: Message[] } => {
     const transport = network.transport(id);
@@ -83,15 +83,15 @@ describe('memoryNetwork', () => {
     const [a, b] = [open('a'), open('b')];
     b.forwarded$.subscribe(() => {});
     const stream = a.forward('b', 1);
-    const answers: ForwardAnswer['type'][] = [];
-    stream.request(asked('command'), ({ type }) => answers.push(type));
+    const responses: ForwardAnswer['type'][] = [];
+    stream.request(asked('command'), ({ type }) => responses.push(type));
     turn();
     network.cut('b', 'a');
-    stream.request(asked('command'), ({ type }) => answers.push(type));
+    stream.request(asked('command'), ({ type }) => responses.push(type));
     network.cut('a', 'b');
-    a.forward('b', 1).request(asked('command'), ({ type }) => answers.push(type));
+    a.forward('b', 1).request(asked('command'), ({ type }) => responses.push(type));
     turn();
-    expect(answers).toEqual(['unknown', 'notDone', 'notDone']);
+    expect(responses).toEqual(['unknown', 'notDone', 'notDone']);
   });
 
   it('reaches a server that was closed and reopened', () => {
@@ -113,8 +113,8 @@ describe('memoryNetwork', () => {
     const { network, turn, open } = steppedNetwork();
     open('a');
     let error: Error | undefined;
-    network.transport('a').open(options('a'), (answer) => {
-      error = answer;
+    network.transport('a').open(options('a'), (result) => {
+      error = result;
     });
     turn();
     expect(error?.message).toMatch(/server a.*close the transport/);
@@ -125,10 +125,10 @@ describe('memoryNetwork', () => {
     const [a, b] = [open('a'), open('b')];
     b.forwarded$.subscribe(() => {});
     const stream = a.forward('b', 1);
-    const answers: ForwardAnswer[] = [];
+    const responses: ForwardAnswer[] = [];
     for (let i = 0; i <= 65_536; i++)
-      stream.request(asked('query'), (answer) => answers.push(answer));
+      stream.request(asked('query'), (result) => responses.push(result));
     turn();
-    expect(answers).toEqual([{ type: 'notDone', reason: 'overloaded' }]);
+    expect(responses).toEqual([{ type: 'notDone', reason: 'overloaded' }]);
   });
 });

@@ -10,10 +10,10 @@ import type { Message } from '../../machines/messages.js';
 import { Subject } from '../observing/subject.js';
 import type { Clock } from '../time/clock.js';
 import { Handshake } from './handshake.js';
-import type { Hello, Reply } from './handshakeFormat.js';
-import { nothingProven } from './handshakeProof.js';
+import type { HandshakeReply, Hello } from './handshakeFormat.js';
+import { plainTextIdentity } from './handshakeProof.js';
 import { MemoryForwardStream } from './memoryForwardStream.js';
-import { MemoryPost } from './memoryPost.js';
+import { DeliveryQueue } from './memoryPost.js';
 import type {
   Forwarded,
   ForwardStream,
@@ -48,18 +48,18 @@ export function memoryNetwork(options: { defer: Clock['defer'] }): MemoryNetwork
 
 /** The open transports and the cut links. */
 class Network {
-  readonly post: MemoryPost;
-  readonly open = new Map<ServerId, MemoryTransport>();
+  readonly queue: DeliveryQueue;
+  readonly transports = new Map<ServerId, MemoryTransport>();
   readonly #cuts = new Set<string>();
 
   constructor(defer: Clock['defer']) {
-    this.post = new MemoryPost(defer);
+    this.queue = new DeliveryQueue(defer);
   }
 
   cut(from: ServerId, to: ServerId): void {
     this.#cuts.add(linkName(from, to));
-    this.open.get(from)?.endStreamsWith(to);
-    this.open.get(to)?.endStreamsWith(from);
+    this.transports.get(from)?.endStreamsWith(to);
+    this.transports.get(to)?.endStreamsWith(from);
   }
 
   heal(from: ServerId, to: ServerId): void {
@@ -92,7 +92,7 @@ class MemoryTransport implements Transport {
   readonly #links = new Map<ServerId, Link>();
   readonly #streams = new Set<MemoryForwardStream>();
   /** Disconnected peers, whose in-flight messages are dropped. */
-  readonly #gone = new Set<ServerId>();
+  readonly #disconnected = new Set<ServerId>();
   #handshake: Handshake | undefined;
 
   constructor(network: Network, serverId: ServerId) {
@@ -101,80 +101,80 @@ class MemoryTransport implements Transport {
   }
 
   get isOpen(): boolean {
-    return this.#network.open.get(this.serverId) === this;
+    return this.#network.transports.get(this.serverId) === this;
   }
 
   open(options: TransportOptions, done: (error: Error | undefined) => void): void {
-    const { post, open } = this.#network;
-    if (options.serverId !== this.serverId || open.has(this.serverId)) {
+    const { queue, transports } = this.#network;
+    if (options.serverId !== this.serverId || transports.has(this.serverId)) {
       const what = `the memory network cannot open server ${options.serverId}`;
-      return post.run(() => done(new Error(`${what}: close the transport that has its id first`)));
+      return queue.run(() => done(new Error(`${what}: close the transport that has its id first`)));
     }
-    this.#handshake = new Handshake(options, (notice) => this.#notice(notice));
-    open.set(this.serverId, this);
-    post.run(() => done(undefined));
+    this.#handshake = new Handshake(options, (notice) => this.#emitNotice(notice));
+    transports.set(this.serverId, this);
+    queue.run(() => done(undefined));
   }
 
   send(to: ServerId, group: number, message: Message): void {
-    if (group !== 0) return this.#refuse(to, `only group 0 is supported, not group ${group}`);
-    const receiver = this.#receiver(to);
-    if (receiver !== undefined) this.#network.post.send(receiver, message);
+    if (group !== 0)
+      return this.#reportRejection(to, `only group 0 is supported, not group ${group}`);
+    const receiver = this.#resolvePeer(to);
+    if (receiver !== undefined) this.#network.queue.send(receiver, message);
   }
 
   forward(to: ServerId, term: number): ForwardStream {
-    return new MemoryForwardStream(this.#network.post, this, this.#receiver(to), term);
+    return new MemoryForwardStream(this.#network.queue, this, this.#resolvePeer(to), term);
   }
 
   reach(reach: Reach): void {
     if (!this.isOpen) return;
-    const { known } = this.#handshake!;
-    known.reach(reach);
-    for (const other of this.#network.open.values()) {
-      if (other === this) continue;
-      if (!known.mayStay(other.serverId)) this.#part(other);
-      this.#forgetRefusals(other);
+    const { knownServers } = this.#handshake!;
+    knownServers.setMembership(reach);
+    for (const peer of this.#network.transports.values()) {
+      if (peer === this) continue;
+      if (!knownServers.isAllowed(peer.serverId)) this.#disconnect(peer);
+      this.#forgetRejections(peer);
     }
   }
 
   meet(
     serverId: ServerId,
     _address: string,
-    done: (error: Error | undefined, newcomer?: Newcomer) => void,
+    done: (error: Error | undefined, info?: Newcomer) => void,
   ): void {
-    const { post, open } = this.#network;
-    const other = open.get(serverId);
-    const isThere = this.isOpen && other !== undefined && other !== this;
-    if (!isThere || this.#network.isCut(this.serverId, serverId))
-      return post.run(() => done(new Error('it does not answer; start it first')));
-    let met: Newcomer | undefined;
-    const introduction = this.#handshake!.firstMeeting(serverId, (newcomer) => {
-      met = newcomer;
+    const { queue, transports } = this.#network;
+    const peer = transports.get(serverId);
+    const isReachable = this.isOpen && peer !== undefined && peer !== this;
+    if (!isReachable || this.#network.isCut(this.serverId, serverId))
+      return queue.run(() => done(new Error('it does not answer; start it first')));
+    let joiningInfo: Newcomer | undefined;
+    const dialer = this.#handshake!.joinHandshake(serverId, (info) => {
+      joiningInfo = info;
     });
-    const objection = introduction.objectionToReply(
-      other.#answer(introduction.hello()),
-      nothingProven,
+    const rejection = dialer.validateReply(peer.#replyTo(dialer.hello()), plainTextIdentity);
+    queue.run(() =>
+      rejection === undefined ? done(undefined, joiningInfo) : done(new Error(rejection)),
     );
-    post.run(() => (objection === undefined ? done(undefined, met) : done(new Error(objection))));
   }
 
   close(done: () => void): void {
-    if (this.isOpen) this.#network.open.delete(this.serverId);
+    if (this.isOpen) this.#network.transports.delete(this.serverId);
     for (const stream of this.#streams) stream.close();
-    this.#network.post.run(done);
+    this.#network.queue.run(done);
   }
 
   /** Emits a delivered message. */
   receive(message: Message): void {
-    const isGone = this.#gone.size > 0 && this.#gone.has(message.from);
-    if (this.isOpen && !isGone) this.messages$.next(message);
+    const isDisconnected = this.#disconnected.size > 0 && this.#disconnected.has(message.from);
+    if (this.isOpen && !isDisconnected) this.messages$.next(message);
   }
 
   /** Registers `stream`, so that closing this transport closes it too. */
-  keep(stream: MemoryForwardStream): void {
+  addStream(stream: MemoryForwardStream): void {
     this.#streams.add(stream);
   }
 
-  forget(stream: MemoryForwardStream): void {
+  removeStream(stream: MemoryForwardStream): void {
     this.#streams.delete(stream);
   }
 
@@ -184,55 +184,55 @@ class MemoryTransport implements Transport {
   }
 
   /** Returns the transport for `to`, shaking hands if necessary; undefined if it is unreachable. */
-  #receiver(to: ServerId): MemoryTransport | undefined {
+  #resolvePeer(to: ServerId): MemoryTransport | undefined {
     if (!this.isOpen || this.#network.isCut(this.serverId, to)) return undefined;
     let link = this.#links.get(to);
     if (link === undefined || !link.to.isOpen) {
-      link = this.#meet(to);
+      link = this.#shakeHands(to);
       if (link === undefined) return undefined;
       this.#links.set(to, link);
     }
     return link.isAccepted ? link.to : undefined;
   }
 
-  #meet(to: ServerId): Link | undefined {
-    const other = this.#network.open.get(to);
-    const own = this.#handshake;
-    if (other === undefined || other === this || own === undefined) return undefined;
-    if (own.known.addressesOf(to).length === 0) return undefined;
-    const objection = own.objectionToReply(other.#answer(own.hello('raft', to)), to);
-    if (objection !== undefined) this.#refuse(to, objection);
-    else this.#gone.delete(to);
-    return { to: other, isAccepted: objection === undefined };
+  #shakeHands(to: ServerId): Link | undefined {
+    const peer = this.#network.transports.get(to);
+    const handshake = this.#handshake;
+    if (peer === undefined || peer === this || handshake === undefined) return undefined;
+    if (handshake.knownServers.addressesOf(to).length === 0) return undefined;
+    const rejection = handshake.validateReply(peer.#replyTo(handshake.hello('raft', to)), to);
+    if (rejection !== undefined) this.#reportRejection(to, rejection);
+    else this.#disconnected.delete(to);
+    return { to: peer, isAccepted: rejection === undefined };
   }
 
-  #answer(hello: Hello): Reply {
-    const reply = this.#handshake!.answer(hello);
-    if (reply.type === 'refused') this.#refuse(hello.serverId, reply.reason);
-    else this.#gone.delete(hello.serverId);
+  #replyTo(hello: Hello): HandshakeReply {
+    const reply = this.#handshake!.replyTo(hello);
+    if (reply.type === 'refused') this.#reportRejection(hello.serverId, reply.reason);
+    else this.#disconnected.delete(hello.serverId);
     return reply;
   }
 
   /** Drops the links and streams with `peer`. Further traffic needs a new handshake. */
-  #part(other: MemoryTransport): void {
-    this.#gone.add(other.serverId);
-    this.#links.delete(other.serverId);
-    other.#links.delete(this.serverId);
-    this.endStreamsWith(other.serverId);
+  #disconnect(peer: MemoryTransport): void {
+    this.#disconnected.add(peer.serverId);
+    this.#links.delete(peer.serverId);
+    peer.#links.delete(this.serverId);
+    this.endStreamsWith(peer.serverId);
   }
 
   /** Forgets rejected handshakes, since the new membership may allow them. */
-  #forgetRefusals(other: MemoryTransport): void {
-    if (this.#links.get(other.serverId)?.isAccepted === false) this.#links.delete(other.serverId);
-    if (other.#links.get(this.serverId)?.isAccepted === false) other.#links.delete(this.serverId);
+  #forgetRejections(peer: MemoryTransport): void {
+    if (this.#links.get(peer.serverId)?.isAccepted === false) this.#links.delete(peer.serverId);
+    if (peer.#links.get(this.serverId)?.isAccepted === false) peer.#links.delete(this.serverId);
   }
 
-  #refuse(serverId: ServerId, reason: string): void {
-    this.#notice({ type: 'refused', peer: serverId, reason });
+  #reportRejection(serverId: ServerId, reason: string): void {
+    this.#emitNotice({ type: 'refused', peer: serverId, reason });
   }
 
-  #notice(notice: TransportNotice): void {
-    this.#network.post.run(() => {
+  #emitNotice(notice: TransportNotice): void {
+    this.#network.queue.run(() => {
       if (this.isOpen) this.notices$.next(notice);
     });
   }

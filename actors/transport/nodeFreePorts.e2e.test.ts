@@ -5,7 +5,7 @@ import { freeBasePort, freePorts } from './nodeFreePorts.fixture.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
-function listening(port: number): Promise<Server> {
+function listenOn(port: number): Promise<Server> {
   const server = createServer();
   onTestFinished(() => void server.close());
   return new Promise((resolve, reject) => {
@@ -15,7 +15,7 @@ function listening(port: number): Promise<Server> {
 }
 
 /** Whether another process would find the port reserved. */
-function isClaimed(port: number): Promise<boolean> {
+function isReserved(port: number): Promise<boolean> {
   const socket = createSocket('udp4');
   return new Promise((resolve) => {
     socket.once('error', () => resolve(true));
@@ -27,33 +27,33 @@ describe('free ports', () => {
   it('are distinct and can be listened on', async () => {
     const ports = await freePorts(20);
     expect(new Set(ports).size).toBe(20);
-    await Promise.all(ports.map(listening));
+    await Promise.all(ports.map(listenOn));
   });
 
   it('stay reserved, and are below the ephemeral range', async () => {
     const ports = await freePorts(5);
     for (const port of ports) {
-      expect(await isClaimed(port)).toBe(true);
+      expect(await isReserved(port)).toBe(true);
       expect(port).toBeLessThan(32_768);
     }
   });
 
   it('are not handed out twice', async () => {
     vi.spyOn(Math, 'random').mockReturnValueOnce(0.5).mockReturnValueOnce(0.5);
-    const [one, other] = [await freeBasePort([0]), await freeBasePort([0])];
-    expect(other).not.toBe(one);
+    const [firstPort, secondPort] = [await freeBasePort([0]), await freeBasePort([0])];
+    expect(secondPort).not.toBe(firstPort);
   });
 
   it('exclude a port that is in use', async () => {
-    const { port: taken } = (await listening(0)).address() as { port: number };
-    vi.spyOn(Math, 'random').mockReturnValueOnce((taken + 0.5 - 10_000) / 22_000);
-    expect(await freeBasePort([0])).not.toBe(taken);
-    expect(await isClaimed(taken)).toBe(false);
+    const { port: usedPort } = (await listenOn(0)).address() as { port: number };
+    vi.spyOn(Math, 'random').mockReturnValueOnce((usedPort + 0.5 - 10_000) / 22_000);
+    expect(await freeBasePort([0])).not.toBe(usedPort);
+    expect(await isReserved(usedPort)).toBe(false);
   });
 
   it('can be reserved at given offsets from a base', async () => {
     const base = await freeBasePort([0, 1, 100]);
-    expect(await Promise.all([base, base + 1, base + 100].map(isClaimed))).toEqual([
+    expect(await Promise.all([base, base + 1, base + 100].map(isReserved))).toEqual([
       true,
       true,
       true,

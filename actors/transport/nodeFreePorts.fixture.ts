@@ -24,9 +24,9 @@ export async function freePorts(count: number): Promise<number[]> {
 export async function freeBasePort(offsets: readonly number[]): Promise<number> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const base = range.first + Math.floor(Math.random() * range.count);
-    const claims = await Promise.all(offsets.map((offset) => claim(base + offset)));
-    if (!claims.includes(undefined)) return base;
-    for (const socket of claims) socket?.close();
+    const reservations = await Promise.all(offsets.map((offset) => reservePort(base + offset)));
+    if (!reservations.includes(undefined)) return base;
+    for (const socket of reservations) socket?.close();
   }
   throw new Error(`no free port of ${host} above ${range.first} in ${attemptsMax} attempts`);
 }
@@ -35,7 +35,7 @@ export async function freeBasePort(offsets: readonly number[]): Promise<number> 
  * Reserves a TCP port by binding the UDP port with the same number: that is exclusive across
  * processes, does not block TCP, and is released when the process exits.
  */
-function claim(port: number): Promise<Socket | undefined> {
+function reservePort(port: number): Promise<Socket | undefined> {
   return new Promise((resolve) => {
     const socket = createSocket('udp4').unref();
     socket.once('error', () => resolve(undefined));

@@ -8,25 +8,25 @@ const unknown: ForwardAnswer = { type: 'unknown', reason: 'lost' };
 describe('PendingRequests', () => {
   it('settles each request once, and rejects unknown ids', () => {
     const pending = new PendingAnswers();
-    const taken: ForwardAnswer[] = [];
-    const id = pending.add((answer) => taken.push(answer));
+    const received: ForwardAnswer[] = [];
+    const id = pending.add((response) => received.push(response));
     expect(pending.settle(id + 1, notDone)).toBe(false);
     expect(pending.settle(id, notDone)).toBe(true);
     expect(pending.settle(id, unknown)).toBe(false);
     pending.settleAll(unknown);
-    expect(taken).toEqual([notDone]);
+    expect(received).toEqual([notDone]);
   });
 
   it('settles all pending requests in order, except those added meanwhile', () => {
     const pending = new PendingAnswers();
-    const taken: string[] = [];
+    const received: string[] = [];
     pending.add(() => {
-      taken.push('first');
-      pending.add(() => taken.push('added meanwhile'));
+      received.push('first');
+      pending.add(() => received.push('added meanwhile'));
     });
-    pending.add(() => taken.push('second'));
+    pending.add(() => received.push('second'));
     pending.settleAll(unknown);
-    expect(taken).toEqual(['first', 'second']);
+    expect(received).toEqual(['first', 'second']);
     expect(pending.size).toBe(1);
   });
 });

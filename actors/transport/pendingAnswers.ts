@@ -18,7 +18,7 @@ export const answers = {
 } as const satisfies Record<string, ForwardAnswer>;
 
 /** Receives the response to a request. */
-export type TakeAnswer = (answer: ForwardAnswer) => void;
+export type TakeAnswer = (response: ForwardAnswer) => void;
 
 /** The callbacks of pending requests, by request id. */
 export class PendingAnswers {
@@ -30,22 +30,22 @@ export class PendingAnswers {
   }
 
   /** Registers a callback and returns its request id. Ids start at 1. */
-  add(take: TakeAnswer): number {
+  add(callback: TakeAnswer): number {
     const id = ++this.#lastId;
-    this.#pending.set(id, take);
+    this.#pending.set(id, callback);
     return id;
   }
 
   /** Delivers the response to request `id`. Returns false if that request is not pending. */
-  settle(id: number, answer: ForwardAnswer): boolean {
-    const take = this.#pending.take(id);
-    if (take === undefined) return false;
-    take(answer);
+  settle(id: number, response: ForwardAnswer): boolean {
+    const callback = this.#pending.take(id);
+    if (callback === undefined) return false;
+    callback(response);
     return true;
   }
 
   /** Delivers the same response to all pending requests, oldest first. */
-  settleAll(answer: ForwardAnswer): void {
-    for (const take of this.#pending.takeAll()) take(answer);
+  settleAll(response: ForwardAnswer): void {
+    for (const callback of this.#pending.takeAll()) callback(response);
   }
 }

@@ -4,18 +4,18 @@
  */
 
 /** Prefix for a rejection reason that is quoted from the peer. */
-export const refusesUs = 'it refuses us: ';
+export const peerRejectionPrefix = 'it refuses us: ';
 
-const reasonsMax = 8;
-const othersMax = 256;
+const reasonsPerPeerMax = 8;
+const peersMax = 256;
 
 /** Reports each distinct error once per peer. */
-export class Refusals {
-  readonly #say: (other: string, reason: string) => void;
-  readonly #said = new Map<string, Set<string>>();
+export class PeerErrorReporter {
+  readonly #report: (peer: string, reason: string) => void;
+  readonly #reported = new Map<string, Set<string>>();
 
-  constructor(say: (other: string, reason: string) => void) {
-    this.#say = say;
+  constructor(report: (peer: string, reason: string) => void) {
+    this.#report = report;
   }
 
   /**
@@ -23,22 +23,24 @@ export class Refusals {
    * log flooding, reports at most 8 reasons per peer; the latest 256 peers are tracked. A reason
    * quoted from the peer counts as equal to the same local reason.
    */
-  add(other: string, reason: string): void {
-    const reasons = this.#said.get(other) ?? new Set();
-    const what = reason.startsWith(refusesUs) ? reason.slice(refusesUs.length) : reason;
-    if (reasons.has(what) || reasons.size >= reasonsMax) return;
-    reasons.add(what);
-    if (reasons.size === 1) this.#keep(other, reasons);
-    this.#say(other, reason);
+  add(peer: string, reason: string): void {
+    const reasons = this.#reported.get(peer) ?? new Set();
+    const unprefixed = reason.startsWith(peerRejectionPrefix)
+      ? reason.slice(peerRejectionPrefix.length)
+      : reason;
+    if (reasons.has(unprefixed) || reasons.size >= reasonsPerPeerMax) return;
+    reasons.add(unprefixed);
+    if (reasons.size === 1) this.#trackPeer(peer, reasons);
+    this.#report(peer, reason);
   }
 
   /** Clears the history of a peer that works again, so that its next error is reported. */
-  forget(other: string): void {
-    this.#said.delete(other);
+  forget(peer: string): void {
+    this.#reported.delete(peer);
   }
 
-  #keep(other: string, reasons: Set<string>): void {
-    if (this.#said.size >= othersMax) this.#said.delete(this.#said.keys().next().value!);
-    this.#said.set(other, reasons);
+  #trackPeer(peer: string, reasons: Set<string>): void {
+    if (this.#reported.size >= peersMax) this.#reported.delete(this.#reported.keys().next().value!);
+    this.#reported.set(peer, reasons);
   }
 }

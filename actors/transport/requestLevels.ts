@@ -8,15 +8,15 @@ import { newerCommandLevel } from './handshake.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
 /** Minimum feature level by request kind. All releases support the kinds that are not listed. */
-const levels: Partial<Record<string, number>> = {
+const levelByKind: Partial<Record<string, number>> = {
   newerCommand: newerCommandLevel,
   members: membersLevel,
   changeMembers: membersLevel,
 } satisfies Partial<Record<ForwardRequest['kind'], number>>;
 
 /** Returns the feature level that a server needs for this request kind; 0 if all support it. */
-export function levelOf(kind: string): number {
-  return levels[kind] ?? 0;
+export function requiredFeatureLevel(kind: string): number {
+  return levelByKind[kind] ?? 0;
 }
 
 /**
@@ -26,18 +26,18 @@ export function levelOf(kind: string): number {
 export function tooNewAmong(
   featureLevels: ReadonlyMap<ServerId, number> | undefined,
   kind: string,
-  wouldGetIt: (id: ServerId) => boolean = () => true,
+  isRecipient: (id: ServerId) => boolean = () => true,
 ): ForwardAnswer | undefined {
-  const needed = levelOf(kind);
-  if (needed === 0) return undefined;
+  const requiredLevel = requiredFeatureLevel(kind);
+  if (requiredLevel === 0) return undefined;
   for (const [id, level] of featureLevels ?? []) {
-    if (level >= needed || !wouldGetIt(id)) continue;
-    return { type: 'threw', message: tooNewFor(`server ${id}`) };
+    if (level >= requiredLevel || !isRecipient(id)) continue;
+    return { type: 'threw', message: olderReleaseMessage(`server ${id}`) };
   }
   return undefined;
 }
 
 /** Returns the error message for a request that `server` is too old to support. */
-export function tooNewFor(server: string): string {
+export function olderReleaseMessage(server: string): string {
   return `${server} runs an older release, which does not know this command; upgrade it first`;
 }

@@ -10,95 +10,97 @@
 import type { Address } from './address.js';
 
 export class ServerAddresses {
-  readonly #given: readonly Address[];
+  readonly #seeds: readonly Address[];
   /** A random number in [0, 1) that spreads clients over the servers. */
-  readonly #chance: number;
-  #told: readonly Address[] = [];
-  #isToldWell = false;
+  readonly #rotation: number;
+  #advertised: readonly Address[] = [];
+  #isAdvertisedVerified = false;
   /** Addresses dialed since the last response from a server. */
   readonly #tried = new Set<string>();
-  readonly #dialed = new Map<string, number>();
-  #turn = 0;
+  readonly #lastDialNumbers = new Map<string, number>();
+  #dialCount = 0;
 
-  constructor(given: readonly Address[], chance: number) {
-    this.#given = rotated(given, chance);
-    this.#chance = chance;
+  constructor(seeds: readonly Address[], rotation: number) {
+    this.#seeds = rotated(seeds, rotation);
+    this.#rotation = rotation;
   }
 
   /** Whether only one address is known. */
   get isSingle(): boolean {
-    return this.#inOrder().flat().length === 1;
+    return this.#byPriority().flat().length === 1;
   }
 
   /** Returns the next address to dial. Every address is tried before any is repeated. */
   next(): Address {
-    let address = this.#untried();
+    let address = this.#nextUntried();
     if (address === undefined) {
       this.#tried.clear();
-      address = this.#untried()!;
+      address = this.#nextUntried()!;
     }
-    this.#tried.add(nameOf(address));
-    this.#dialed.set(nameOf(address), ++this.#turn);
+    this.#tried.add(formatAddress(address));
+    this.#lastDialNumbers.set(formatAddress(address), ++this.#dialCount);
     return address;
   }
 
   /** Whether the address is only advertised, with no evidence that the client can reach it. */
-  isGuess(address: Address): boolean {
-    return !this.#isToldWell && !isIn(this.#given, address);
+  isUnverified(address: Address): boolean {
+    return !this.#isAdvertisedVerified && !includesAddress(this.#seeds, address);
   }
 
   /** Records that a server responded at `address`. */
-  answered(address: Address): void {
+  markResponsive(address: Address): void {
     this.#tried.clear();
-    this.#tried.add(nameOf(address));
+    this.#tried.add(formatAddress(address));
   }
 
   /** Records that the connection to `address` failed or ended. */
-  lost(address: Address): void {
-    if (this.isGuess(address)) this.#told = without(this.#told, [address]);
+  markFailed(address: Address): void {
+    if (this.isUnverified(address)) this.#advertised = without(this.#advertised, [address]);
   }
 
   /** Stores the member addresses that the server at `from` advertised. */
-  told(addresses: readonly Address[], from: Address): void {
+  setAdvertised(addresses: readonly Address[], from: Address): void {
     // A leaving server no longer lists itself, but appeared in the previous list.
-    const wasToldWell = this.#isToldWell && isIn(this.#told, from);
-    this.#isToldWell = wasToldWell || isIn(addresses, from);
-    this.#told = rotated(addresses, this.#chance);
+    const wasVerified = this.#isAdvertisedVerified && includesAddress(this.#advertised, from);
+    this.#isAdvertisedVerified = wasVerified || includesAddress(addresses, from);
+    this.#advertised = rotated(addresses, this.#rotation);
   }
 
-  #untried(): Address | undefined {
-    for (const addresses of this.#inOrder()) {
+  #nextUntried(): Address | undefined {
+    for (const addresses of this.#byPriority()) {
       const [first] = addresses
-        .filter((address) => !this.#tried.has(nameOf(address)))
-        .sort((a, b) => this.#dialedLast(a) - this.#dialedLast(b));
+        .filter((address) => !this.#tried.has(formatAddress(address)))
+        .sort((a, b) => this.#lastDialNumber(a) - this.#lastDialNumber(b));
       if (first !== undefined) return first;
     }
     return undefined;
   }
 
-  #dialedLast(address: Address): number {
-    return this.#dialed.get(nameOf(address)) ?? 0;
+  #lastDialNumber(address: Address): number {
+    return this.#lastDialNumbers.get(formatAddress(address)) ?? 0;
   }
 
-  #inOrder(): readonly (readonly Address[])[] {
-    const [given, told] = [this.#given, this.#told];
-    return this.#isToldWell ? [told, without(given, told)] : [given, without(told, given)];
+  #byPriority(): readonly (readonly Address[])[] {
+    const [seeds, advertised] = [this.#seeds, this.#advertised];
+    return this.#isAdvertisedVerified
+      ? [advertised, without(seeds, advertised)]
+      : [seeds, without(advertised, seeds)];
   }
 }
 
-export function nameOf({ host, port }: Address): string {
+export function formatAddress({ host, port }: Address): string {
   return `${host}:${port}`;
 }
 
-function isIn(addresses: readonly Address[], address: Address): boolean {
-  return addresses.some((one) => nameOf(one) === nameOf(address));
+function includesAddress(addresses: readonly Address[], address: Address): boolean {
+  return addresses.some((candidate) => formatAddress(candidate) === formatAddress(address));
 }
 
-function without(addresses: readonly Address[], others: readonly Address[]): readonly Address[] {
-  return addresses.filter((address) => !isIn(others, address));
+function without(addresses: readonly Address[], excluded: readonly Address[]): readonly Address[] {
+  return addresses.filter((address) => !includesAddress(excluded, address));
 }
 
-function rotated(addresses: readonly Address[], chance: number): readonly Address[] {
-  const start = Math.floor(chance * addresses.length);
+function rotated(addresses: readonly Address[], rotation: number): readonly Address[] {
+  const start = Math.floor(rotation * addresses.length);
   return [...addresses.slice(start), ...addresses.slice(0, start)];
 }

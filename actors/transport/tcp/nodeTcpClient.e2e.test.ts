@@ -11,15 +11,21 @@ import { certificateName } from '../handshakeProof.js';
 import { freePorts } from '../nodeFreePorts.fixture.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
 import { type TcpClientOptions, type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
-import { closed, listening, loopback, pairOf, type TcpPair } from './nodeTcpPair.fixture.js';
-import { muteServer } from './nodeTcpStranger.fixture.js';
+import {
+  closeRawServer,
+  loopback,
+  pairOf,
+  startRawServer,
+  type TcpPair,
+} from './nodeTcpPair.fixture.js';
+import { startSilentServer } from './nodeTcpStranger.fixture.js';
 import { authority } from './nodeTlsCertificates.fixture.js';
 
-const fast = { reconnectMinMs: 1, reconnectMaxMs: 10 };
+const fastReconnect = { reconnectMinMs: 1, reconnectMaxMs: 10 };
 
 function clientOf(ports: readonly number[], options: Partial<TcpClientOptions> = {}) {
   const servers = ports.map((port) => `${loopback}:${port}`);
-  const client = tcpClientPort({ servers, cluster: 'contract', ...fast, ...options });
+  const client = tcpClientPort({ servers, cluster: 'contract', ...fastReconnect, ...options });
   onTestFinished(() => new Promise<void>((resolve) => client.close(resolve)));
   const reasons: string[] = [];
   client.notices$.subscribe((notice) => {
@@ -28,19 +34,22 @@ function clientOf(ports: readonly number[], options: Partial<TcpClientOptions> =
   return { client, reasons };
 }
 
-function ask(client: TcpClientPort, byte = 1): ForwardAnswer[] {
-  const answers: ForwardAnswer[] = [];
-  client.request(asked('command', Uint8Array.of(byte)), (answer) => answers.push(answer));
-  return answers;
+function sendCommand(client: TcpClientPort, byte = 1): ForwardAnswer[] {
+  const responses: ForwardAnswer[] = [];
+  client.request(asked('command', Uint8Array.of(byte)), (response) => responses.push(response));
+  return responses;
 }
 
-function requests({ clients$ }: Transport, answer?: (request: Forwarded) => void): Forwarded[] {
+function collectRequests(
+  { clients$ }: Transport,
+  handler?: (request: Forwarded) => void,
+): Forwarded[] {
   const arrived: Forwarded[] = [];
   clients$.subscribe((request) => {
     // The client sends these on its own.
     if (request.kind === 'members') return;
     arrived.push(request);
-    answer?.(request);
+    handler?.(request);
   });
   return arrived;
 }
@@ -49,11 +58,11 @@ const echo = (request: Forwarded) =>
   request.answer({ type: 'done', index: 1, bytes: request.bytes });
 
 /** Retries a request, as a session would, until its response has the given type. */
-async function untilDone(client: TcpClientPort, type: ForwardAnswer['type'] = 'done') {
-  let answers = ask(client);
+async function retryUntil(client: TcpClientPort, type: ForwardAnswer['type'] = 'done') {
+  let responses = sendCommand(client);
   await eventually(() => {
-    if (answers.length > 0 && answers[0]!.type !== type) answers = ask(client);
-    return answers[0]?.type === type;
+    if (responses.length > 0 && responses[0]!.type !== type) responses = sendCommand(client);
+    return responses[0]?.type === type;
   }, `a request is ${type}`);
 }
 
@@ -61,24 +70,24 @@ describe('a client', () => {
   it('delivers all request fields, and receives responses in any order', async () => {
     const pair = await pairOf();
     await openPair(pair);
-    const arrived = requests(pair.a);
+    const arrived = collectRequests(pair.a);
     let forwarded = 0;
     pair.a.forwarded$.subscribe(() => forwarded++);
     const { client } = clientOf([pair.ports.a]);
     const session = { sessionId: 7, sequence: 8, firstUnacknowledged: 9 };
-    const answers: ForwardAnswer[] = [];
+    const responses: ForwardAnswer[] = [];
     const bytes = Uint8Array.of(1);
     const kinds = ['command', 'query', 'openSession', 'closeSession'] as const;
     for (const kind of kinds)
-      client.request({ kind, ...session, bytes }, (answer) => answers.push(answer));
-    expect(answers).toEqual([]);
+      client.request({ kind, ...session, bytes }, (response) => responses.push(response));
+    expect(responses).toEqual([]);
     await eventually(() => arrived.length === kinds.length, 'all arrive');
     expect(arrived.map(({ kind }) => kind)).toEqual(kinds);
     expect(arrived[0]).toMatchObject({ ...session, bytes, term: undefined });
     for (const [i, request] of [...arrived.entries()].toReversed())
       request.answer({ type: 'expired', reason: String(i) });
-    await eventually(() => answers.length === kinds.length, 'all are answered');
-    expect(answers.map((answer) => 'reason' in answer && answer.reason)).toEqual([
+    await eventually(() => responses.length === kinds.length, 'all are answered');
+    expect(responses.map((answer) => 'reason' in answer && answer.reason)).toEqual([
       '3',
       '2',
       '1',
@@ -90,47 +99,50 @@ describe('a client', () => {
   it('fails over when a server is lost, and reports in-flight requests as unknown', async () => {
     const pair = await pairOf();
     await openPair(pair);
-    const arrived = { a: requests(pair.a), b: requests(pair.b) };
+    const arrived = { a: collectRequests(pair.a), b: collectRequests(pair.b) };
     const { client } = clientOf([pair.ports.a, pair.ports.b]);
-    const answers = ask(client);
+    const responses = sendCommand(client);
     await eventually(() => arrived.a.length + arrived.b.length === 1, 'it arrives somewhere');
     const [first, second] = arrived.a.length === 1 ? (['a', 'b'] as const) : (['b', 'a'] as const);
-    requests(pair[second], echo);
+    collectRequests(pair[second], echo);
     await stopped(pair[first]);
-    await eventually(() => answers.length === 1, 'the response arrives');
-    expect(answers[0]!.type).toBe('unknown');
-    await untilDone(client);
+    await eventually(() => responses.length === 1, 'the response arrives');
+    expect(responses[0]!.type).toBe('unknown');
+    await retryUntil(client);
   });
 
   it('reports unsent requests as not done, with the reason, and redials with backoff', async () => {
-    const [dead] = await freePorts(1);
-    let dialed = 0;
-    const unwilling = await listening((socket) => {
-      dialed++;
+    const [unusedPort] = await freePorts(1);
+    let dialCount = 0;
+    const closingServer = await startRawServer((socket) => {
+      dialCount++;
       socket.destroy();
     });
-    onTestFinished(() => closed(unwilling));
-    const { port } = unwilling.address() as { port: number };
-    const { client, reasons } = clientOf([dead!, port], { reconnectMinMs: 20, reconnectMaxMs: 20 });
+    onTestFinished(() => closeRawServer(closingServer));
+    const { port } = closingServer.address() as { port: number };
+    const { client, reasons } = clientOf([unusedPort!, port], {
+      reconnectMinMs: 20,
+      reconnectMaxMs: 20,
+    });
     const beganMs = performance.now();
     for (let i = 0; i < 6; i++) {
-      const answers = ask(client);
-      await eventually(() => answers.length > 0, 'the response arrives');
-      expect(answers[0]).toMatchObject({ type: 'notDone', reason: /^no connection: / });
+      const responses = sendCommand(client);
+      await eventually(() => responses.length > 0, 'the response arrives');
+      expect(responses[0]).toMatchObject({ type: 'notDone', reason: /^no connection: / });
     }
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(5 * 20 - 5);
-    expect(dialed).toBeGreaterThan(0);
+    expect(dialCount).toBeGreaterThan(0);
     expect(reasons.filter((reason) => reason.includes('ECONNREFUSED'))).toHaveLength(1);
   });
 
   it('disconnects from a server that never responds', async () => {
     const pair = await pairOf();
-    const mute = await muteServer(pair);
+    const silentServer = await startSilentServer(pair);
     const { client, reasons } = clientOf([pair.ports.b], { silenceMs: 30 });
     // The response is *not done* if the timeout expires during the handshake.
-    await untilDone(client, 'unknown');
+    await retryUntil(client, 'unknown');
     expect(reasons.join()).toContain('no response to pending requests for 30 ms');
-    expect(mute.sockets.length).toBeGreaterThan(0);
+    expect(silentServer.sockets.length).toBeGreaterThan(0);
   });
 
   it('keeps an idle connection', async () => {
@@ -138,10 +150,10 @@ describe('a client', () => {
     onTestFinished(() => void vi.useRealTimers());
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
-    requests(pair.a, echo);
+    collectRequests(pair.a, echo);
     const { client, reasons } = clientOf([pair.ports.a], { silenceMs: 50 });
     for (let i = 0; i < 3; i++) {
-      await untilDone(client);
+      await retryUntil(client);
       vi.advanceTimersByTime(60_000);
     }
     expect(reasons).toEqual([]);
@@ -150,13 +162,13 @@ describe('a client', () => {
   it('fails pending requests when it is closed, and closes its sockets', async () => {
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
-    const arrived = requests(pair.a);
+    const arrived = collectRequests(pair.a);
     const { client } = clientOf([pair.ports.a]);
-    const sent = ask(client);
+    const sent = sendCommand(client);
     await eventually(() => arrived.length === 1, 'it arrives');
     await new Promise<void>((resolve) => client.close(resolve));
     expect(sent).toMatchObject([{ type: 'unknown' }]);
-    const late = ask(client);
+    const late = sendCommand(client);
     await eventually(() => late.length > 0, 'the response arrives');
     expect(late).toMatchObject([{ type: 'notDone' }]);
     await new Promise<void>((resolve) => client.close(resolve));
@@ -165,24 +177,28 @@ describe('a client', () => {
   it('gets overloaded beyond requestsMax', async () => {
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
-    requests(pair.a);
+    collectRequests(pair.a);
     const { client } = clientOf([pair.ports.a], { requestsMax: 2 });
-    const answers = [ask(client), ask(client), ask(client)];
-    await eventually(() => answers[2]!.length > 0, 'the third is answered');
-    expect(answers).toMatchObject([[], [], [{ type: 'notDone', reason: 'overloaded' }]]);
+    const responses = [sendCommand(client), sendCommand(client), sendCommand(client)];
+    await eventually(() => responses[2]!.length > 0, 'the third is answered');
+    expect(responses).toMatchObject([[], [], [{ type: 'notDone', reason: 'overloaded' }]]);
   });
 });
 
 describe('options of a client', () => {
-  const make = (options: Partial<TcpClientOptions>) => () =>
+  const createWith = (options: Partial<TcpClientOptions>) => () =>
     tcpClientPort({ servers: ['127.0.0.1:1'], cluster: 'c', ...options });
 
   it('are rejected with a remedy if they are invalid', () => {
-    expect(make({ servers: [] })).toThrow(/needs the address of a server/);
-    expect(make({ servers: ['a'] })).toThrow(/is "a"; write it as host:port/);
-    expect(make({ servers: ['127.0.0.1:1', 'db:1'] })).toThrow(/db:1, is beyond this machine/);
-    expect(make({ token: 'x'.repeat(1025) })).toThrow(/1 to 1024 bytes, but this one has 1025/);
-    expect(make({ token: '' })).toThrow(/1 to 1024 bytes/);
+    expect(createWith({ servers: [] })).toThrow(/needs the address of a server/);
+    expect(createWith({ servers: ['a'] })).toThrow(/is "a"; write it as host:port/);
+    expect(createWith({ servers: ['127.0.0.1:1', 'db:1'] })).toThrow(
+      /db:1, is beyond this machine/,
+    );
+    expect(createWith({ token: 'x'.repeat(1025) })).toThrow(
+      /1 to 1024 bytes, but this one has 1025/,
+    );
+    expect(createWith({ token: '' })).toThrow(/1 to 1024 bytes/);
   });
 });
 
@@ -190,17 +206,17 @@ describe('the client connection limit of a server', () => {
   it('rejects further clients, but not servers', async () => {
     const pair = await pairOf({ client: { connectionsMax: 2 } });
     await opened(pair.a, pair.options('a'));
-    requests(pair.a, echo);
+    collectRequests(pair.a, echo);
     const clients = [1, 2, 3].map(() => clientOf([pair.ports.a]));
-    await untilDone(clients[0]!.client);
-    await untilDone(clients[1]!.client);
-    const refused = ask(clients[2]!.client);
+    await retryUntil(clients[0]!.client);
+    await retryUntil(clients[1]!.client);
+    const refused = sendCommand(clients[2]!.client);
     await eventually(() => refused.length > 0, 'the response arrives');
     expect(refused).toMatchObject([{ type: 'notDone', reason: /2 client connections.*the limit/ }]);
     await opened(pair.b, pair.options('b'));
     await converse(pair.b, 'b', pair.a, 'a');
     await new Promise<void>((resolve) => clients[0]!.client.close(resolve));
-    await untilDone(clients[2]!.client);
+    await retryUntil(clients[2]!.client);
   });
 });
 
@@ -208,21 +224,23 @@ describe('a client in plain text', () => {
   it('needs the token, if there is one', async () => {
     const pair = await pairOf({ clientToken: 'secret' });
     await opened(pair.a, pair.options('a'));
-    requests(pair.a, echo);
-    await untilDone(clientOf([pair.ports.a], { token: 'secret' }).client);
+    collectRequests(pair.a, echo);
+    await retryUntil(clientOf([pair.ports.a], { token: 'secret' }).client);
     for (const token of [undefined, 'guess']) {
-      const answers = ask(clientOf([pair.ports.a], token === undefined ? {} : { token }).client);
-      await eventually(() => answers.length > 0, 'the response arrives');
-      expect(answers).toMatchObject([{ type: 'notDone', reason: /refuses us: .*token/ }]);
+      const responses = sendCommand(
+        clientOf([pair.ports.a], token === undefined ? {} : { token }).client,
+      );
+      await eventually(() => responses.length > 0, 'the response arrives');
+      expect(responses).toMatchObject([{ type: 'notDone', reason: /refuses us: .*token/ }]);
     }
   });
 
   it('gets not done if the server has no request handler', async () => {
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
-    const answers = ask(clientOf([pair.ports.a]).client);
-    await eventually(() => answers.length > 0, 'the response arrives');
-    expect(answers).toMatchObject([{ type: 'notDone', reason: 'that server takes no requests' }]);
+    const responses = sendCommand(clientOf([pair.ports.a]).client);
+    await eventually(() => responses.length > 0, 'the response arrives');
+    expect(responses).toMatchObject([{ type: 'notDone', reason: 'that server takes no requests' }]);
   });
 });
 
@@ -235,7 +253,7 @@ describe('a client with TLS', () => {
   const openA = async (): Promise<TcpPair> => {
     const pair = await pairOf(tls('a'), tls('b'));
     await opened(pair.a, pair.options('a'));
-    requests(pair.a, echo);
+    collectRequests(pair.a, echo);
     return pair;
   };
 
@@ -244,17 +262,17 @@ describe('a client with TLS', () => {
     ['its certificate', { tls: { ca: ca.cert, ...ca.issue({}) } }],
   ])('is admitted with %s', async (_, options) => {
     const pair = await openA();
-    await untilDone(clientOf([pair.ports.a], options).client);
+    await retryUntil(clientOf([pair.ports.a], options).client);
   });
 
-  const elsewhere = authority('another CA');
+  const foreignCa = authority('another CA');
   it.each([
     ['has neither', { tls: { ca: ca.cert } }, /it refuses us: a client needs a token, or a cert/],
     ['has another token', { tls: { ca: ca.cert }, token: 'x' }, /token is wrong/],
     ['does not use TLS', { token: 'secret' }, /./],
     [
       'trusts another CA',
-      { tls: { ca: elsewhere.cert }, token: 'secret' },
+      { tls: { ca: foreignCa.cert }, token: 'secret' },
       /not accepted here .*our ca/,
     ],
     [
@@ -265,9 +283,9 @@ describe('a client with TLS', () => {
   ])('reports the reason for its rejection when it %s', async (_, options, reason) => {
     const pair = await openA();
     const { client, reasons } = clientOf([pair.ports.a], options);
-    const answers = ask(client);
-    await eventually(() => answers.length > 0, 'the response arrives');
-    expect(answers[0]!.type).toBe('notDone');
+    const responses = sendCommand(client);
+    await eventually(() => responses.length > 0, 'the response arrives');
+    expect(responses[0]!.type).toBe('notDone');
     expect(reasons.join()).toMatch(reason);
   });
 });

@@ -10,16 +10,20 @@ import { watchLimits } from '../../applying/watches.js';
 import { Subject } from '../../observing/subject.js';
 import { messageBytesMaxDefault } from '../../wire/frame.js';
 import type { Address } from '../address.js';
-import { HandshakeClient } from '../handshakeClient.js';
+import { ClientHandshake } from '../handshakeClient.js';
 import { handshakeMsDefault } from '../handshakeFormat.js';
 import { answers, type TakeAnswer } from '../pendingAnswers.js';
-import { Refusals } from '../refusals.js';
-import { nameOf, ServerAddresses } from '../serverAddresses.js';
+import { PeerErrorReporter } from '../refusals.js';
+import { formatAddress, ServerAddresses } from '../serverAddresses.js';
 import type { ForwardAnswer, ForwardRequest, TransportNotice } from '../transport.js';
-import { addressesIn, checkedAddresses, type TcpClientOptions } from './nodeTcpClientOptions.js';
+import {
+  advertisedAddresses,
+  parseSeedAddresses,
+  type TcpClientOptions,
+} from './nodeTcpClientOptions.js';
 import { dial } from './nodeTcpDial.js';
 import {
-  answerLater,
+  respondAsync,
   type StreamLimits,
   TcpForwardStream,
   tooManyWatches,
@@ -47,52 +51,52 @@ export function tcpClientPort(options: TcpClientOptions): TcpClientPort {
 }
 
 /** Handshake timeout for an advertised address that may be unreachable from here, in ms. */
-const guessMs = 1_000;
+const unverifiedHandshakeMs = 1_000;
 
 /** Delay before repeating a members request that returned no usable addresses, in ms. */
-const askAgainMs = 1_000;
+const membersRetryMs = 1_000;
 
-const none = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
 class TcpClient implements TcpClientPort {
   readonly notices$ = new Subject<TransportNotice>();
-  readonly #refusals = new Refusals((peer, reason) =>
+  readonly #errorReporter = new PeerErrorReporter((peer, reason) =>
     this.notices$.next({ type: 'refused', peer, reason }),
   );
   readonly #addresses: ServerAddresses;
   readonly #options: TcpClientOptions;
   readonly #credentials: TlsCredentials | undefined;
-  readonly #introduction: () => HandshakeClient;
+  readonly #createHandshake: () => ClientHandshake;
   readonly #limits: StreamLimits;
-  readonly #limitsOfGuesses: StreamLimits;
-  readonly #pauseMs: { readonly least: number; readonly most: number };
+  readonly #unverifiedLimits: StreamLimits;
+  readonly #reconnectDelayMs: { readonly min: number; readonly max: number };
   readonly #silenceMs: number;
   readonly #watchHoldMs: number;
   /** Requests queued for the next connection. */
-  #waiting: [ForwardRequest, TakeAnswer][] = [];
-  #waitingBytes = 0;
-  #waitingWatches = 0;
+  #queued: [ForwardRequest, TakeAnswer][] = [];
+  #queuedBytes = 0;
+  #queuedWatches = 0;
   #stream: TcpForwardStream | undefined;
   /** Streams to abandoned servers that still have pending requests, with their timeouts. */
-  readonly #left = new Map<TcpForwardStream, NodeJS.Timeout>();
+  readonly #drainingStreams = new Map<TcpForwardStream, NodeJS.Timeout>();
   readonly #stayMs: number;
-  #leftMs = Number.NEGATIVE_INFINITY;
-  #backOffMs: number;
-  #retry: NodeJS.Timeout | undefined;
-  #look: NodeJS.Timeout | undefined;
-  #heardMs = 0;
+  #lastSwitchMs = Number.NEGATIVE_INFINITY;
+  #backoffMs: number;
+  #retryTimer: NodeJS.Timeout | undefined;
+  #silenceTimer: NodeJS.Timeout | undefined;
+  #lastResponseMs = 0;
   #isClosed = false;
   /** Number of sockets that are not closed yet. */
   #socketCount = 0;
-  #whenGone: (() => void)[] = [];
+  #closeCallbacks: (() => void)[] = [];
 
   constructor(options: TcpClientOptions) {
     this.#options = options;
-    this.#addresses = new ServerAddresses(checkedAddresses(options), Math.random());
+    this.#addresses = new ServerAddresses(parseSeedAddresses(options), Math.random());
     const { tls, cluster, token = '' } = options;
-    const complain = (reason: string) => this.#refusals.add('tls', reason);
-    this.#credentials = tls === undefined ? undefined : new TlsCredentials(tls, complain);
-    this.#introduction = () => new HandshakeClient(cluster, token);
+    const onTlsError = (reason: string) => this.#errorReporter.add('tls', reason);
+    this.#credentials = tls === undefined ? undefined : new TlsCredentials(tls, onTlsError);
+    this.#createHandshake = () => new ClientHandshake(cluster, token);
     this.#limits = {
       handshakeMs: options.handshakeMs ?? handshakeMsDefault,
       queueBytesMax: options.queueBytesMax ?? 16 * 1024 * 1024,
@@ -100,57 +104,57 @@ class TcpClient implements TcpClientPort {
       requestsMax: options.requestsMax ?? 4_096,
       watchesMax: options.watchesMax ?? watchesMaxDefault,
     };
-    const handshakeMs = Math.min(guessMs, this.#limits.handshakeMs);
-    this.#limitsOfGuesses = { ...this.#limits, handshakeMs };
-    const { reconnectMinMs: least = 20, reconnectMaxMs: most = 500 } = options;
-    this.#pauseMs = { least, most };
+    const handshakeMs = Math.min(unverifiedHandshakeMs, this.#limits.handshakeMs);
+    this.#unverifiedLimits = { ...this.#limits, handshakeMs };
+    const { reconnectMinMs: min = 20, reconnectMaxMs: max = 500 } = options;
+    this.#reconnectDelayMs = { min, max };
     this.#stayMs = options.stayMs ?? 1_000;
     this.#silenceMs = options.silenceMs ?? 10_000;
     this.#watchHoldMs = options.watchHoldMs ?? watchLimits.holdMs;
-    this.#backOffMs = 2 * least;
+    this.#backoffMs = 2 * min;
   }
 
   request(request: ForwardRequest, done: TakeAnswer): void {
-    if (this.#isClosed) return answerLater(done, answers.notConnected);
-    if (this.#stream !== undefined) return this.#ask(this.#stream, request, done);
+    if (this.#isClosed) return respondAsync(done, answers.notConnected);
+    if (this.#stream !== undefined) return this.#send(this.#stream, request, done);
     const { requestsMax, watchesMax, queueBytesMax } = this.#limits;
     const isWatch = request.kind === 'watch';
-    const requests = this.#waiting.length - this.#waitingWatches;
-    if (isWatch && this.#waitingWatches >= watchesMax)
-      return answerLater(done, tooManyWatches(this.#limits));
-    if ((!isWatch && requests >= requestsMax) || this.#waitingBytes > queueBytesMax)
-      return answerLater(done, answers.overloaded);
-    this.#waiting.push([request, done]);
-    this.#waitingBytes += request.bytes.length;
-    if (isWatch) this.#waitingWatches++;
-    if (this.#retry === undefined) this.#dial();
+    const queuedRequests = this.#queued.length - this.#queuedWatches;
+    if (isWatch && this.#queuedWatches >= watchesMax)
+      return respondAsync(done, tooManyWatches(this.#limits));
+    if ((!isWatch && queuedRequests >= requestsMax) || this.#queuedBytes > queueBytesMax)
+      return respondAsync(done, answers.overloaded);
+    this.#queued.push([request, done]);
+    this.#queuedBytes += request.bytes.length;
+    if (isWatch) this.#queuedWatches++;
+    if (this.#retryTimer === undefined) this.#dial();
   }
 
   close(done: () => void = () => {}): void {
     this.#isClosed = true;
-    clearTimeout(this.#retry);
-    clearTimeout(this.#look);
-    for (const left of this.#left.keys()) left.close();
+    clearTimeout(this.#retryTimer);
+    clearTimeout(this.#silenceTimer);
+    for (const drainingStream of this.#drainingStreams.keys()) drainingStream.close();
     this.#stream?.close();
-    for (const [, take] of this.#takeWaiting()) answerLater(take, answers.notConnected);
+    for (const [, callback] of this.#takeQueued()) respondAsync(callback, answers.notConnected);
     if (this.#socketCount === 0) queueMicrotask(done);
-    else this.#whenGone.push(done);
+    else this.#closeCallbacks.push(done);
   }
 
   #dial(): void {
-    this.#retry = undefined;
+    this.#retryTimer = undefined;
     const address = this.#addresses.next();
     const dialed = dial(address, this.#credentials, this.#limits.messageBytesMax);
     this.#socketCount++;
-    dialed.socket.once('close', () => this.#socketGone());
-    const limits = this.#addresses.isGuess(address) ? this.#limitsOfGuesses : this.#limits;
-    const stream = new TcpForwardStream(dialed, this.#introduction(), limits, 0, {
-      heard: () => this.#heard(address),
-      ended: (reason) => this.#lost(stream, address, reason),
+    dialed.socket.once('close', () => this.#onSocketClosed());
+    const limits = this.#addresses.isUnverified(address) ? this.#unverifiedLimits : this.#limits;
+    const stream = new TcpForwardStream(dialed, this.#createHandshake(), limits, 0, {
+      onResponse: () => this.#onResponse(address),
+      onEnd: (reason) => this.#onStreamEnded(stream, address, reason),
     });
     this.#stream = stream;
-    for (const [request, done] of this.#takeWaiting()) this.#ask(stream, request, done);
-    this.#follow(stream, address, 0);
+    for (const [request, done] of this.#takeQueued()) this.#send(stream, request, done);
+    this.#watchMembers(stream, address, 0);
   }
 
   /**
@@ -158,96 +162,98 @@ class TcpClient implements TcpClientPort {
    * this. A joining server that knows no members yet is polled again, since it may be the only
    * server that this client can reach.
    */
-  #follow(stream: TcpForwardStream, from: Address, knownIndex: number): void {
-    const question = { kind: 'members', sessionId: 0, sequence: knownIndex } as const;
-    const told = (answer: ForwardAnswer) => {
-      if (answer.type === 'threw' || stream.isOver) return;
-      const isNews = answer.type === 'done' && answer.index !== knownIndex;
-      const addresses = isNews ? addressesIn(answer.bytes, this.#options) : [];
-      if (!isNews || addresses.length === 0) {
-        const askAgain = () => stream === this.#stream && this.#follow(stream, from, knownIndex);
-        setTimeout(askAgain, askAgainMs).unref();
+  #watchMembers(stream: TcpForwardStream, from: Address, knownIndex: number): void {
+    const membersRequest = { kind: 'members', sessionId: 0, sequence: knownIndex } as const;
+    const onMembers = (response: ForwardAnswer) => {
+      if (response.type === 'threw' || stream.isEnded) return;
+      const hasChanged = response.type === 'done' && response.index !== knownIndex;
+      const addresses = hasChanged ? advertisedAddresses(response.bytes, this.#options) : [];
+      if (!hasChanged || addresses.length === 0) {
+        const retry = () => stream === this.#stream && this.#watchMembers(stream, from, knownIndex);
+        setTimeout(retry, membersRetryMs).unref();
         return;
       }
-      this.#addresses.told(addresses, from);
-      this.#follow(stream, from, answer.index);
+      this.#addresses.setAdvertised(addresses, from);
+      this.#watchMembers(stream, from, response.index);
     };
-    stream.request({ ...question, firstUnacknowledged: 0, bytes: none }, told, true);
+    stream.request({ ...membersRequest, firstUnacknowledged: 0, bytes: noBytes }, onMembers, true);
   }
 
-  #ask(stream: TcpForwardStream, request: ForwardRequest, done: TakeAnswer): void {
-    const isFirst = stream.unanswered === 0 && (request.kind !== 'watch' || stream.watches === 0);
-    if (isFirst) this.#heardMs = performance.now();
-    stream.request(request, (answer) => {
-      const isRefused = answer.type === 'notDone' && answer !== answers.overloaded;
-      if (isRefused && !stream.isOver) this.#leave(stream);
-      if (stream.unanswered === 0 && this.#left.has(stream))
+  #send(stream: TcpForwardStream, request: ForwardRequest, done: TakeAnswer): void {
+    const wasIdle =
+      stream.pendingCount === 0 && (request.kind !== 'watch' || stream.watchCount === 0);
+    if (wasIdle) this.#lastResponseMs = performance.now();
+    stream.request(request, (response) => {
+      const isRejected = response.type === 'notDone' && response !== answers.overloaded;
+      if (isRejected && !stream.isEnded) this.#switchServer(stream);
+      if (stream.pendingCount === 0 && this.#drainingStreams.has(stream))
         stream.close('switched to another server');
-      done(answer);
+      done(response);
     });
-    this.#look ??= setTimeout(() => this.#lookForSilence(), this.#silenceMs);
+    this.#silenceTimer ??= setTimeout(() => this.#checkSilence(), this.#silenceMs);
   }
 
-  #takeWaiting(): [ForwardRequest, TakeAnswer][] {
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    this.#waitingBytes = 0;
-    this.#waitingWatches = 0;
-    return waiting;
+  #takeQueued(): [ForwardRequest, TakeAnswer][] {
+    const queued = this.#queued;
+    this.#queued = [];
+    this.#queuedBytes = 0;
+    this.#queuedWatches = 0;
+    return queued;
   }
 
-  #heard(address: Address): void {
-    this.#addresses.answered(address);
-    this.#heardMs = performance.now();
-    this.#backOffMs = 2 * this.#pauseMs.least;
-    this.#refusals.forget(nameOf(address));
+  #onResponse(address: Address): void {
+    this.#addresses.markResponsive(address);
+    this.#lastResponseMs = performance.now();
+    this.#backoffMs = 2 * this.#reconnectDelayMs.min;
+    this.#errorReporter.forget(formatAddress(address));
   }
 
   /** Sends further requests to the next server, while `stream` finishes its pending ones. */
-  #leave(stream: TcpForwardStream): void {
+  #switchServer(stream: TcpForwardStream): void {
     const nowMs = performance.now();
-    const isAlone = this.#addresses.isSingle;
-    if (stream !== this.#stream || isAlone || nowMs < this.#leftMs + this.#stayMs) return;
-    this.#leftMs = nowMs;
+    const isOnlyServer = this.#addresses.isSingle;
+    if (stream !== this.#stream || isOnlyServer || nowMs < this.#lastSwitchMs + this.#stayMs)
+      return;
+    this.#lastSwitchMs = nowMs;
     this.#stream = undefined;
-    const silent = `no response for ${this.#silenceMs} ms after switching to another server`;
-    this.#left.set(
+    const timeoutReason = `no response for ${this.#silenceMs} ms after switching to another server`;
+    this.#drainingStreams.set(
       stream,
-      setTimeout(() => stream.close(silent), this.#silenceMs),
+      setTimeout(() => stream.close(timeoutReason), this.#silenceMs),
     );
   }
 
-  #lost(stream: TcpForwardStream, address: Address, reason: string): void {
-    clearTimeout(this.#left.get(stream));
-    const wasLeft = this.#left.delete(stream);
-    if (this.#isClosed || wasLeft) return;
+  #onStreamEnded(stream: TcpForwardStream, address: Address, reason: string): void {
+    clearTimeout(this.#drainingStreams.get(stream));
+    const wasDraining = this.#drainingStreams.delete(stream);
+    if (this.#isClosed || wasDraining) return;
     this.#stream = undefined;
-    this.#addresses.lost(address);
-    this.#refusals.add(nameOf(address), `${reason}; trying the next server`);
-    const { least, most } = this.#pauseMs;
-    const waitMs = least + Math.random() * (this.#backOffMs - least);
-    this.#backOffMs = Math.min(most, this.#backOffMs * 2);
-    this.#retry = setTimeout(() => this.#dial(), waitMs);
+    this.#addresses.markFailed(address);
+    this.#errorReporter.add(formatAddress(address), `${reason}; trying the next server`);
+    const { min, max } = this.#reconnectDelayMs;
+    const waitMs = min + Math.random() * (this.#backoffMs - min);
+    this.#backoffMs = Math.min(max, this.#backoffMs * 2);
+    this.#retryTimer = setTimeout(() => this.#dial(), waitMs);
   }
 
   /** Closes a silent connection. A machine that loses power does not close its sockets. */
-  #lookForSilence(): void {
-    this.#look = undefined;
+  #checkSilence(): void {
+    this.#silenceTimer = undefined;
     const stream = this.#stream;
-    if (stream === undefined || stream.unanswered + stream.watches === 0) return;
-    const silenceMs = this.#silenceMs + (stream.unanswered === 0 ? this.#watchHoldMs : 0);
-    const leftMs = this.#heardMs + silenceMs - performance.now();
-    if (leftMs <= 0) {
+    if (stream === undefined || stream.pendingCount + stream.watchCount === 0) return;
+    const silenceMs = this.#silenceMs + (stream.pendingCount === 0 ? this.#watchHoldMs : 0);
+    const remainingMs = this.#lastResponseMs + silenceMs - performance.now();
+    if (remainingMs <= 0) {
       return stream.close(`no response to pending requests for ${silenceMs} ms`);
     }
     // Check again within `silenceMs`: a new request has a shorter timeout than pending watches.
-    const nextMs = Math.min(leftMs, this.#silenceMs);
-    this.#look = setTimeout(() => this.#lookForSilence(), nextMs);
+    const nextMs = Math.min(remainingMs, this.#silenceMs);
+    this.#silenceTimer = setTimeout(() => this.#checkSilence(), nextMs);
   }
 
-  #socketGone(): void {
+  #onSocketClosed(): void {
     this.#socketCount--;
     if (this.#socketCount > 0) return;
-    for (const done of this.#whenGone.splice(0)) done();
+    for (const done of this.#closeCallbacks.splice(0)) done();
   }
 }

@@ -4,48 +4,48 @@ import type { ForwardAnswer, Forwarded } from '../transport.js';
 import { type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
 import { loopback, pairOf } from './nodeTcpPair.fixture.js';
 
-function ask(client: TcpClientPort): ForwardAnswer[] {
-  const answers: ForwardAnswer[] = [];
-  client.request(asked('command', Uint8Array.of(1)), (answer) => answers.push(answer));
-  return answers;
+function sendCommand(client: TcpClientPort): ForwardAnswer[] {
+  const responses: ForwardAnswer[] = [];
+  client.request(asked('command', Uint8Array.of(1)), (response) => responses.push(response));
+  return responses;
 }
 
 describe('a client', () => {
-  it('switches away from a rejecting server, and still receives its pending responses', async () => {
+  it('leaves a rejecting server, and still receives its pending responses', async () => {
     const pair = await pairOf();
     await openPair(pair);
-    const refusing: Forwarded[] = [];
-    const refuse = (request: Forwarded) => {
+    const requestsAtA: Forwarded[] = [];
+    const handleAtA = (request: Forwarded) => {
       if (request.kind === 'members') return;
-      refusing.push(request);
-      if (refusing.length > 1) request.answer({ type: 'notDone', reason: 'no leader' });
+      requestsAtA.push(request);
+      if (requestsAtA.length > 1) request.answer({ type: 'notDone', reason: 'no leader' });
     };
-    pair.a.clients$.subscribe(refuse);
+    pair.a.clients$.subscribe(handleAtA);
     const servers = [pair.ports.a, pair.ports.b].map((port) => `${loopback}:${port}`);
     const client = tcpClientPort({ servers, cluster: 'contract', stayMs: 0, reconnectMinMs: 1 });
     onTestFinished(() => new Promise<void>((resolve) => client.close(resolve)));
-    let taken = 0;
+    let executedCount = 0;
     pair.b.clients$.subscribe((request) => {
       if (request.kind === 'members') return;
-      if (refusing.length === 0) request.answer({ type: 'notDone', reason: 'no leader' });
-      else request.answer({ type: 'done', index: ++taken, bytes: request.bytes });
+      if (requestsAtA.length === 0) request.answer({ type: 'notDone', reason: 'no leader' });
+      else request.answer({ type: 'done', index: ++executedCount, bytes: request.bytes });
     });
     // The client may start with b, which rejects requests until a has received one.
-    let first = ask(client);
+    let firstResponses = sendCommand(client);
     await eventually(() => {
-      if (first[0]?.type === 'notDone') first = ask(client);
-      return refusing.length === 1;
+      if (firstResponses[0]?.type === 'notDone') firstResponses = sendCommand(client);
+      return requestsAtA.length === 1;
     }, 'a request is pending at the rejecting server');
-    expect(ask(client)).toEqual([]);
-    await eventually(() => refusing.length === 2, 'the next one is refused');
-    let next = ask(client);
+    expect(sendCommand(client)).toEqual([]);
+    await eventually(() => requestsAtA.length === 2, 'the next one is refused');
+    let nextResponses = sendCommand(client);
     await eventually(() => {
-      if (next[0]?.type === 'notDone') next = ask(client);
-      return next[0]?.type === 'done';
+      if (nextResponses[0]?.type === 'notDone') nextResponses = sendCommand(client);
+      return nextResponses[0]?.type === 'done';
     }, 'the other server executes a request');
-    expect(taken).toBeGreaterThan(0);
-    refusing[0]!.answer({ type: 'done', index: 7, bytes: new Uint8Array(0) });
-    await eventually(() => first.length === 1, 'the first one is answered');
-    expect(first[0]).toMatchObject({ type: 'done', index: 7 });
+    expect(executedCount).toBeGreaterThan(0);
+    requestsAtA[0]!.answer({ type: 'done', index: 7, bytes: new Uint8Array(0) });
+    await eventually(() => firstResponses.length === 1, 'the first one is answered');
+    expect(firstResponses[0]).toMatchObject({ type: 'done', index: 7 });
   });
 });

@@ -3,7 +3,7 @@ import { asked, eventually, opened } from '../../../testing/contracts/transportP
 import type { ForwardAnswer } from '../transport.js';
 import { tcpClientPort } from './nodeTcpClient.js';
 import { loopback, pairOf } from './nodeTcpPair.fixture.js';
-import { muteServer } from './nodeTcpStranger.fixture.js';
+import { startSilentServer } from './nodeTcpStranger.fixture.js';
 
 function clientOf(port: number) {
   const client = tcpClientPort({ servers: [`${loopback}:${port}`], cluster: 'contract' });
@@ -18,38 +18,40 @@ describe('a members request', () => {
     pair.a.clients$.subscribe((request) =>
       request.answer({ type: 'done', index: 7, bytes: request.bytes }),
     );
-    const answers: ForwardAnswer[] = [];
+    const responses: ForwardAnswer[] = [];
     const client = clientOf(pair.ports.a);
-    client.request(asked('members', Uint8Array.of(1)), (answer) => answers.push(answer));
-    await eventually(() => answers.length === 1, 'the response arrives');
-    expect(answers).toMatchObject([{ type: 'done', index: 7 }]);
+    client.request(asked('members', Uint8Array.of(1)), (response) => responses.push(response));
+    await eventually(() => responses.length === 1, 'the response arrives');
+    expect(responses).toMatchObject([{ type: 'done', index: 7 }]);
   });
 
   it('is repeated to a joining server that knows no members yet', async () => {
     const pair = await pairOf();
     await opened(pair.a, pair.options('a'));
-    let questions = 0;
+    let requestCount = 0;
     pair.a.clients$.subscribe((request) => {
-      if (request.kind === 'members') questions++;
+      if (request.kind === 'members') requestCount++;
       request.answer({ type: 'done', index: 0, bytes: new Uint8Array(0) });
     });
     clientOf(pair.ports.a).request(asked('command', Uint8Array.of(1)), () => {});
-    await eventually(() => questions > 1, 'it is asked again');
+    await eventually(() => requestCount > 1, 'it is asked again');
   });
 
   it('is never sent to a server that does not support it', async () => {
     const pair = await pairOf();
-    const heard: Uint8Array[] = [];
-    await muteServer(pair, (body) => heard.push(body.slice()));
+    const receivedFrames: Uint8Array[] = [];
+    await startSilentServer(pair, (body) => receivedFrames.push(body.slice()));
     const client = clientOf(pair.ports.b);
-    const answers: ForwardAnswer[] = [];
-    client.request(asked('changeMembers', Uint8Array.of(1)), (answer) => answers.push(answer));
-    await eventually(() => answers.length === 1, 'the response arrives');
-    expect(answers).toEqual([
+    const responses: ForwardAnswer[] = [];
+    client.request(asked('changeMembers', Uint8Array.of(1)), (response) =>
+      responses.push(response),
+    );
+    await eventually(() => responses.length === 1, 'the response arrives');
+    expect(responses).toEqual([
       { type: 'threw', message: expect.stringContaining('runs an older release') },
     ]);
     client.request(asked('command', Uint8Array.of(2)), () => {});
-    await eventually(() => heard.length > 0, 'a command arrives');
-    expect(heard).toHaveLength(1);
+    await eventually(() => receivedFrames.length > 0, 'a command arrives');
+    expect(receivedFrames).toHaveLength(1);
   });
 });

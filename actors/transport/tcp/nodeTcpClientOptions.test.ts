@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { encodeReport } from '../../membersFormat.js';
 import type { MemberStatus } from '../../observing/status.js';
-import { addressesIn } from './nodeTcpClientOptions.js';
+import { advertisedAddresses } from './nodeTcpClientOptions.js';
 
 const options = { cluster: 'main', servers: ['127.0.0.1:1'] };
 
@@ -11,13 +11,14 @@ function report(members: readonly MemberStatus[]): Uint8Array {
   return encodeReport({ ...rest, members, wanted: [], retired: [] });
 }
 
-const far = report([
+const reportWithRemote = report([
   { id: 'a', address: '127.0.0.1:1', role: 'voter' },
   { id: 'b', address: '10.0.0.2:1', role: 'voter' },
 ]);
 
 it('accepts a remote address only if TLS or remote plain text is enabled', () => {
-  const hosts = (more: object) => addressesIn(far, { ...options, ...more }).map(({ host }) => host);
+  const hosts = (overrides: object) =>
+    advertisedAddresses(reportWithRemote, { ...options, ...overrides }).map(({ host }) => host);
   expect(hosts({})).toEqual(['127.0.0.1']);
   expect(hosts({ plainTextBeyondLoopback: true })).toEqual(['127.0.0.1', '10.0.0.2']);
   expect(hosts({ tls: { ca: '', cert: '', key: '' } })).toEqual(['127.0.0.1', '10.0.0.2']);
@@ -30,10 +31,10 @@ it('accepts only voters with valid addresses', () => {
     { id: 'c', address: 'c', role: 'voter' },
     { id: 'd', address: '127.0.0.1:4', role: 'voter' },
   ]);
-  expect(addressesIn(members, options)).toEqual([{ host: '127.0.0.1', port: 4 }]);
+  expect(advertisedAddresses(members, options)).toEqual([{ host: '127.0.0.1', port: 4 }]);
 });
 
 it('ignores a malformed report', () => {
   for (const text of ['', '{', 'null', '{}', '{"members":7}', '{"members":[null]}'])
-    expect(addressesIn(new TextEncoder().encode(text), options)).toEqual([]);
+    expect(advertisedAddresses(new TextEncoder().encode(text), options)).toEqual([]);
 });

@@ -1,8 +1,8 @@
 /** Options of the native client, and validation of the addresses that it may dial. */
 import { decodeReport } from '../../membersFormat.js';
 import type { MemberStatus } from '../../observing/status.js';
-import { type Address, notAnAddress, parseAddress } from '../address.js';
-import { plainTextFlaw, tokenFlaw } from './nodeTcpFlaw.js';
+import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
+import { plainTextFlaw, validateToken } from './nodeTcpFlaw.js';
 import type { TlsSource } from './nodeTls.js';
 
 /** Options of the native client. Sizes are in bytes, times in ms. */
@@ -48,11 +48,11 @@ export interface TcpClientOptions {
 }
 
 /** Returns the voters' addresses in a members report, except those that the options forbid. */
-export function addressesIn(report: Uint8Array, options: TcpClientOptions): Address[] {
+export function advertisedAddresses(report: Uint8Array, options: TcpClientOptions): Address[] {
   return membersIn(report).flatMap(({ address, role }) => {
-    const place = role === 'voter' ? parseAddress(address) : undefined;
-    if (place === undefined) return [];
-    return plainTextFlaw(options, [['of a server', place]]) === undefined ? [place] : [];
+    const parsed = role === 'voter' ? parseAddress(address) : undefined;
+    if (parsed === undefined) return [];
+    return plainTextFlaw(options, [['of a server', parsed]]) === undefined ? [parsed] : [];
   });
 }
 
@@ -66,15 +66,15 @@ function membersIn(report: Uint8Array): readonly MemberStatus[] {
 }
 
 /** Validates the options and returns the seed addresses. Throws for invalid options. */
-export function checkedAddresses(options: TcpClientOptions): Address[] {
+export function parseSeedAddresses(options: TcpClientOptions): Address[] {
   if (options.servers.length === 0) throw new Error('a client needs the address of a server');
   const addresses = options.servers.map((text) => {
     const address = parseAddress(text);
-    if (address === undefined) throw new Error(notAnAddress('of a server', text));
+    if (address === undefined) throw new Error(invalidAddressMessage('of a server', text));
     return address;
   });
-  const places = addresses.map((address): [string, Address] => ['of a server', address]);
-  const flaw = plainTextFlaw(options, places) ?? tokenFlaw(options.token);
-  if (flaw !== undefined) throw new Error(flaw);
+  const labeledAddresses = addresses.map((address): [string, Address] => ['of a server', address]);
+  const error = plainTextFlaw(options, labeledAddresses) ?? validateToken(options.token);
+  if (error !== undefined) throw new Error(error);
   return addresses;
 }

@@ -20,18 +20,18 @@ import { FragmentAssembler, type MemoryBudget } from '../../wire/frameFragments.
 import { FrameQueue } from '../../wire/frameQueue.js';
 import { WireError } from '../../wire/wireError.js';
 import { handshakeBytesMax } from '../handshakeFormat.js';
-import { connectionError } from './nodeTcpError.js';
+import { describeSocketError } from './nodeTcpError.js';
 
 /** Receives the events of a connection. */
-export interface ConnectionUser {
+export interface ConnectionHandler {
   /** A complete message arrived. Throwing a WireError closes the connection. */
-  frame(body: Uint8Array): void;
+  onMessage(body: Uint8Array): void;
   /** A non-final fragment of a long message arrived. */
-  piece?(): void;
+  onFragment?(): void;
   /** All written data has been handed to the operating system. */
-  drained?(): void;
+  onDrain?(): void;
   /** The connection ended. `isProtocolError` if the cause was invalid data from the peer. */
-  ended(reason: string, isFault: boolean): void;
+  onEnd(reason: string, isProtocolError: boolean): void;
 }
 
 /** Idle time before TCP keepalive probes start, in ms. */
@@ -40,12 +40,12 @@ const keepAliveMs = 10_000;
 /** Above this many bytes in the socket, frames are queued here, where they can be overtaken. */
 const socketBytesMax = 512 * 1024;
 /** Limit on queued bytes written per event-loop tick, so that other connections get served. */
-const turnBytesMax = 512 * 1024;
+const tickBytesMax = 512 * 1024;
 
 /** A socket that carries frames. */
-export class Connection {
+export class TcpConnection {
   /** The current event handler. Replaced once the handshake is done. */
-  user: ConnectionUser = { frame: () => {}, ended: () => {} };
+  handler: ConnectionHandler = { onMessage: () => {}, onEnd: () => {} };
   /** The server at the other end. Undefined for clients, and until it is known. */
   peer: ServerId | undefined;
   readonly #socket: Socket;
@@ -53,15 +53,15 @@ export class Connection {
   readonly #reader = new FrameReader(handshakeBytesMax);
   readonly #queue = new FrameQueue();
   /** Reassembles incoming long messages. Undefined until the handshake is done. */
-  #fragments: FragmentAssembler | undefined;
+  #assembler: FragmentAssembler | undefined;
   #writer = new ByteWriter();
   #frameStart = 0;
-  #standsOn = 0;
+  #frameTag = 0;
   #isQueueing = false;
-  #isHeld = true;
-  #isFlushDue = false;
+  #isAwaitingHandshake = true;
+  #isFlushScheduled = false;
   /** Whether this tick's write budget is used up. Writing resumes in the next tick. */
-  #isTurnOver = false;
+  #isTickBudgetSpent = false;
   #isEnded = false;
   #lastError: string | undefined;
 
@@ -71,10 +71,10 @@ export class Connection {
     this.#messageBytesMax = messageBytesMax;
     socket.setNoDelay(true);
     socket.setKeepAlive(true, keepAliveMs);
-    socket.on('data', (chunk) => this.#take(chunk));
+    socket.on('data', (chunk) => this.#onData(chunk));
     socket.on('drain', this.#flush);
     socket.on('error', (error: NodeJS.ErrnoException) => {
-      this.#lastError = connectionError(error);
+      this.#lastError = describeSocketError(error);
     });
     socket.on('close', () => this.#end(this.#lastError ?? 'closed by the other side', false));
   }
@@ -100,7 +100,7 @@ export class Connection {
   }
 
   /** The tag of the oldest frame that can be overtaken, or Infinity if there is none. */
-  get waitingStandsOn(): number {
+  get oldestQueuedTag(): number {
     return this.#queue.oldestTag;
   }
 
@@ -115,12 +115,12 @@ export class Connection {
    * Starts a frame that stays in order, and returns the writer for its body. Complete it with
    * {@link endFrame}. The caller's `tag` is reported by {@link oldestQueuedTag}.
    */
-  beginFrame(standsOn = 0): ByteWriter {
-    this.#standsOn = standsOn;
+  beginFrame(tag = 0): ByteWriter {
+    this.#frameTag = tag;
     const isFull = this.#writer.length + this.#socket.writableLength > socketBytesMax;
     if (!isFull && this.#queue.isEmpty) return this.beginUrgentFrame();
     this.#isQueueing = true;
-    return this.#queue.beginFrame(standsOn);
+    return this.#queue.beginFrame(tag);
   }
 
   /**
@@ -133,8 +133,8 @@ export class Connection {
       ? this.#queue.endFrame(bytesMax)
       : endFrame(this.#writer, this.#frameStart);
     if (!this.#isQueueing && (bodyBytes > frameBytesMax || bodyBytes > bytesMax))
-      this.#takeOut(bodyBytes);
-    this.#flushSoon();
+      this.#extractLongFrame(bodyBytes);
+    this.#scheduleFlush();
     return bodyBytes <= bytesMax;
   }
 
@@ -142,15 +142,15 @@ export class Connection {
    * Like `endFrame`, for a message that ends with a large `payload`. The payload is sent without a
    * copy, and must not be modified afterwards.
    */
-  endLongFrame(more: Uint8Array): boolean {
+  endLongFrame(payload: Uint8Array): boolean {
     if (!this.#isQueueing) this.#moveToQueue();
-    const frameBytes = this.#queue.frameBytes + more.length;
+    const frameBytes = this.#queue.frameBytes + payload.length;
     if (frameBytes > this.#messageBytesMax) {
       this.#queue.dropFrame();
       return false;
     }
-    this.#queue.endLongFrame(more);
-    this.#flushSoon();
+    this.#queue.endLongFrame(payload);
+    this.#scheduleFlush();
     return true;
   }
 
@@ -168,15 +168,15 @@ export class Connection {
    * Completes the handshake: accepts full-size frames, and sends the buffered ones. Partially
    * received messages count against `budget`, if one is given.
    */
-  admit(allowance?: MemoryBudget): void {
+  admit(budget?: MemoryBudget): void {
     this.#reader.bodyBytesMax = Math.min(frameBytesMax, this.#messageBytesMax);
-    this.#fragments = new FragmentAssembler(this.#messageBytesMax, allowance);
-    this.#isHeld = false;
+    this.#assembler = new FragmentAssembler(this.#messageBytesMax, budget);
+    this.#isAwaitingHandshake = false;
     this.#flush();
   }
 
   /** Pauses or resumes reading from the socket, for backpressure. */
-  read(isReading: boolean): void {
+  setReading(isReading: boolean): void {
     if (isReading !== this.#socket.isPaused()) return;
     if (isReading) this.#socket.resume();
     else this.#socket.pause();
@@ -187,18 +187,18 @@ export class Connection {
    */
   close(reason: string): void {
     this.#flush();
-    this.#empty(Number.POSITIVE_INFINITY);
+    this.#drainQueue(Number.POSITIVE_INFINITY);
     this.#end(reason, false);
   }
 
   /** Closes the connection because the peer violated the protocol. */
-  blame(reason: string): void {
+  closeWithProtocolError(reason: string): void {
     this.#end(reason, true);
   }
 
-  #flushSoon(): void {
-    if (this.#isFlushDue || this.#isHeld) return;
-    this.#isFlushDue = true;
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled || this.#isAwaitingHandshake) return;
+    this.#isFlushScheduled = true;
     queueMicrotask(this.#flush);
   }
 
@@ -206,12 +206,12 @@ export class Connection {
   #moveToQueue(): void {
     const body = this.#writer.finish().slice(this.#frameStart + frameHeaderBytes);
     this.#writer.truncate(this.#frameStart);
-    this.#queue.beginFrame(this.#standsOn).bytes(body);
+    this.#queue.beginFrame(this.#frameTag).bytes(body);
   }
 
   readonly #flush = (): void => {
-    this.#isFlushDue = false;
-    if (this.#isEnded || this.#isHeld) return;
+    this.#isFlushScheduled = false;
+    if (this.#isEnded || this.#isAwaitingHandshake) return;
     const socket = this.#socket;
     const writer = this.#writer;
     if (writer.length > 0 && socket.writableLength <= socketBytesMax) {
@@ -221,13 +221,13 @@ export class Connection {
       if (socket.writableLength === 0) writer.reset();
       else this.#writer = new ByteWriter();
     }
-    if (!this.#isTurnOver) this.#empty(turnBytesMax);
-    if (this.user.drained !== undefined && this.unsentBytes === 0) this.user.drained();
+    if (!this.#isTickBudgetSpent) this.#drainQueue(tickBytesMax);
+    if (this.handler.onDrain !== undefined && this.unsentBytes === 0) this.handler.onDrain();
   };
 
   /** Writes up to about `bytesMax` of queued data, while the socket has capacity. */
-  #empty(bytesMax: number): void {
-    if (this.#isEnded || this.#isHeld) return;
+  #drainQueue(bytesMax: number): void {
+    if (this.#isEnded || this.#isAwaitingHandshake) return;
     const [socket, queue] = [this.#socket, this.#queue];
     const bytesMin = queue.bytes - bytesMax;
     while (!queue.isEmpty && queue.bytes > bytesMin && socket.writableLength <= socketBytesMax) {
@@ -237,14 +237,14 @@ export class Connection {
       socket.uncork();
     }
     if (queue.isEmpty || socket.writableLength > socketBytesMax) return;
-    this.#isTurnOver = true;
+    this.#isTickBudgetSpent = true;
     setImmediate(() => {
-      this.#isTurnOver = false;
+      this.#isTickBudgetSpent = false;
       this.#flush();
     });
   }
 
-  #take(chunk: Buffer): void {
+  #onData(chunk: Buffer): void {
     if (this.#isEnded) return;
     try {
       // Subarrays of a plain Uint8Array are cheaper than those of a Buffer.
@@ -252,7 +252,7 @@ export class Connection {
       this.#reader.push(bytes, this.#onFrame);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
-      this.blame(
+      this.closeWithProtocolError(
         `its data cannot be read: ${error.message}; check that both sides run the same version`,
       );
     }
@@ -260,33 +260,36 @@ export class Connection {
 
   readonly #onFrame = (body: Uint8Array, part: FramePart): void => {
     if (this.#isEnded) return;
-    if (part === 'whole') return this.user.frame(body);
-    const fragments = this.#fragments;
-    if (fragments === undefined) throw new WireError('a fragment before the handshake is done');
+    if (part === 'whole') return this.handler.onMessage(body);
+    const assembler = this.#assembler;
+    if (assembler === undefined) throw new WireError('a fragment before the handshake is done');
     if (part === 'fragment') {
-      fragments.add(body);
-      this.user.piece?.();
-    } else this.user.frame(fragments.end(body));
+      assembler.add(body);
+      this.handler.onFragment?.();
+    } else this.handler.onMessage(assembler.end(body));
   };
 
   /**
    * Removes an oversized frame from the direct buffer, and queues it for fragmentation unless it
    * exceeds the maximum message size. This is rare, so the copy is acceptable.
    */
-  #takeOut(bodyBytes: number): void {
-    const all = this.#writer.finish();
+  #extractLongFrame(bodyBytes: number): void {
+    const buffered = this.#writer.finish();
     this.#writer = new ByteWriter();
-    this.#writer.bytes(all.slice(0, this.#frameStart));
+    this.#writer.bytes(buffered.slice(0, this.#frameStart));
     if (bodyBytes <= this.#messageBytesMax)
-      this.#queue.pushMessage(all.subarray(this.#frameStart + frameHeaderBytes), this.#standsOn);
+      this.#queue.pushMessage(
+        buffered.subarray(this.#frameStart + frameHeaderBytes),
+        this.#frameTag,
+      );
   }
 
-  #end(reason: string, isFault: boolean): void {
+  #end(reason: string, isProtocolError: boolean): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    this.#fragments?.drop();
+    this.#assembler?.drop();
     this.#socket.destroy();
-    this.user.ended(reason, isFault);
+    this.handler.onEnd(reason, isProtocolError);
   }
 }
 

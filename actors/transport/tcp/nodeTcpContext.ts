@@ -6,54 +6,54 @@ import type { ServerId } from '../../../machines/entry.js';
 import { MemoryBudget } from '../../wire/frameFragments.js';
 import type { Address } from '../address.js';
 import type { Handshake } from '../handshake.js';
-import type { Refusals } from '../refusals.js';
-import type { Connection } from './nodeTcpConnection.js';
-import { type Dialed, dial } from './nodeTcpDial.js';
+import type { PeerErrorReporter } from '../refusals.js';
+import type { TcpConnection } from './nodeTcpConnection.js';
+import { dial, type OutgoingConnection } from './nodeTcpDial.js';
 import type { TcpLimits } from './nodeTcpLimits.js';
 import type { TlsCredentials } from './nodeTls.js';
 
 /** The dependencies of a {@link TcpContext}. */
-export interface TcpStationParts {
+export interface TcpContextOptions {
   readonly limits: TcpLimits;
   readonly handshake: Handshake;
-  readonly refusals: Refusals;
+  readonly errorReporter: PeerErrorReporter;
   /** Undefined without TLS. */
   readonly credentials: TlsCredentials | undefined;
 }
 
 /** Created each time that a transport is opened. Tracks all of its sockets. */
-export class TcpStation implements TcpStationParts {
+export class TcpContext implements TcpContextOptions {
   readonly limits: TcpLimits;
   readonly handshake: Handshake;
-  readonly refusals: Refusals;
+  readonly errorReporter: PeerErrorReporter;
   readonly credentials: TlsCredentials | undefined;
   /** Memory budget for the partially received requests of all clients. */
-  readonly unfinished: MemoryBudget;
-  readonly #sockets = new Map<Socket, Connection | undefined>();
-  #whenEmpty: (() => void) | undefined;
+  readonly partialRequestBudget: MemoryBudget;
+  readonly #sockets = new Map<Socket, TcpConnection | undefined>();
+  #onAllClosed: (() => void) | undefined;
 
-  constructor(parts: TcpStationParts) {
-    this.limits = parts.limits;
-    this.handshake = parts.handshake;
-    this.refusals = parts.refusals;
-    this.credentials = parts.credentials;
-    this.unfinished = new MemoryBudget(parts.limits.client.unfinishedBytesMax);
+  constructor(options: TcpContextOptions) {
+    this.limits = options.limits;
+    this.handshake = options.handshake;
+    this.errorReporter = options.errorReporter;
+    this.credentials = options.credentials;
+    this.partialRequestBudget = new MemoryBudget(options.limits.client.unfinishedBytesMax);
   }
 
   /** Dials `address` and tracks the socket. `peer` is omitted for a server that is not a member. */
-  dial(address: Address, peer?: ServerId): Dialed {
+  dial(address: Address, peer?: ServerId): OutgoingConnection {
     const dialed = dial(address, this.credentials, this.limits.messageBytesMax);
     dialed.connection.peer = peer;
-    this.keep(dialed.socket, dialed.connection);
+    this.track(dialed.socket, dialed.connection);
     return dialed;
   }
 
   /** Tracks a socket, and its connection if it has one, until the socket closes. */
-  keep(socket: Socket, connection?: Connection): void {
+  track(socket: Socket, connection?: TcpConnection): void {
     this.#sockets.set(socket, connection);
     socket.on('close', () => {
       this.#sockets.delete(socket);
-      if (this.#sockets.size === 0) this.#whenEmpty?.();
+      if (this.#sockets.size === 0) this.#onAllClosed?.();
     });
   }
 
@@ -63,7 +63,7 @@ export class TcpStation implements TcpStationParts {
   }
 
   /** Closes all connections with `peer`. */
-  part(peer: ServerId): void {
+  disconnect(peer: ServerId): void {
     for (const connection of this.#sockets.values())
       if (connection?.peer === peer) connection.close('it does not belong to the cluster');
   }
@@ -71,7 +71,7 @@ export class TcpStation implements TcpStationParts {
   /** Closes all connections, and calls back once the last socket is closed. */
   close(done: () => void): void {
     if (this.#sockets.size === 0) return done();
-    this.#whenEmpty = done;
+    this.#onAllClosed = done;
     for (const connection of this.#sockets.values()) connection?.close('closed');
     for (const socket of this.#sockets.keys()) socket.destroy();
   }

@@ -1,76 +1,81 @@
 import { describe, expect, it } from 'vitest';
 import { converse, eventually } from '../../../testing/contracts/transportPair.js';
 import { decodeReply } from '../handshakeFormat.js';
-import { closesAndTalksOn, helloFrame, Stranger, talkingPair } from './nodeTcpStranger.fixture.js';
+import {
+  connectedPair,
+  expectClosedAndPairHealthy,
+  helloFrame,
+  RawClient,
+} from './nodeTcpStranger.fixture.js';
 
 describe('many untrusted connections', () => {
   const clientHello = helloFrame({ kind: 'client', serverId: '', storeId: '', receiverId: '' });
   const fragment = Uint8Array.of(0, 0, 1, 1, ...new Uint8Array(65_536));
 
   it('share one memory budget for unfinished messages', async () => {
-    const pair = await talkingPair({ client: { unfinishedBytesMax: 4_000_000 } });
+    const pair = await connectedPair({ client: { unfinishedBytesMax: 4_000_000 } });
     const before = process.memoryUsage().arrayBuffers;
-    const strangers = Array.from({ length: 20 }, () => new Stranger(pair.ports.a));
-    for (const stranger of strangers) stranger.send(clientHello);
-    await eventually(() => strangers.every(({ frames }) => frames.length > 0), 'all are admitted');
-    const unfinished = 'unfinished messages need more than the 4000000 bytes';
+    const rawClients = Array.from({ length: 20 }, () => new RawClient(pair.ports.a));
+    for (const rawClient of rawClients) rawClient.send(clientHello);
+    await eventually(() => rawClients.every(({ frames }) => frames.length > 0), 'all are admitted');
+    const budgetError = 'unfinished messages need more than the 4000000 bytes';
     await eventually(() => {
-      for (const stranger of strangers) if (!stranger.isClosed) stranger.send(fragment);
-      return pair.reasons.some((reason) => reason.includes(unfinished));
+      for (const rawClient of rawClients) if (!rawClient.isClosed) rawClient.send(fragment);
+      return pair.reasons.some((reason) => reason.includes(budgetError));
     }, 'one of them is closed');
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(50_000_000);
     await converse(pair.b, 'b', pair.a, 'a');
-    for (const stranger of strangers) stranger.socket.destroy();
+    for (const rawClient of rawClients) rawClient.socket.destroy();
   });
 
   it('cannot send an endless fragmented message', async () => {
-    const pair = await talkingPair({ messageBytesMax: 1_000_000 });
-    const stranger = new Stranger(pair.ports.a);
-    stranger.send(clientHello);
+    const pair = await connectedPair({ messageBytesMax: 1_000_000 });
+    const rawClient = new RawClient(pair.ports.a);
+    rawClient.send(clientHello);
     await eventually(() => {
-      if (!stranger.isClosed) stranger.send(fragment);
-      return stranger.isClosed;
+      if (!rawClient.isClosed) rawClient.send(fragment);
+      return rawClient.isClosed;
     }, 'it is closed');
     expect(pair.reasons.join()).toContain('more than the 1000000 bytes allowed');
-    await closesAndTalksOn(pair, stranger);
+    await expectClosedAndPairHealthy(pair, rawClient);
   });
 
   it('cannot lock servers out, because the oldest unauthenticated ones are evicted', async () => {
-    const pair = await talkingPair({ strangersMax: 100, handshakeMs: 60_000 });
-    const strangers: Stranger[] = [];
+    const pair = await connectedPair({ strangersMax: 100, handshakeMs: 60_000 });
+    const rawClients: RawClient[] = [];
     for (let i = 0; i < 1_000; i++) {
-      strangers.push(new Stranger(pair.ports.a));
+      rawClients.push(new RawClient(pair.ports.a));
       if (i % 100 === 99) await converse(pair.b, 'b', pair.a, 'a');
     }
     await eventually(
-      () => strangers.filter(({ isClosed }) => !isClosed).length === 100,
+      () => rawClients.filter(({ isClosed }) => !isClosed).length === 100,
       'a hundred are left',
     );
-    const newcomer = new Stranger(pair.ports.a);
-    newcomer.send(helloFrame({ kind: 'forward' }));
-    await eventually(() => newcomer.frames.length > 0, 'a server is admitted');
+    const joiningServer = new RawClient(pair.ports.a);
+    joiningServer.send(helloFrame({ kind: 'forward' }));
+    await eventually(() => joiningServer.frames.length > 0, 'a server is admitted');
     expect(pair.reasons.filter((reason) => reason.includes('100 connections'))).toHaveLength(1);
     await converse(pair.b, 'b', pair.a, 'a');
-    for (const stranger of [newcomer, ...strangers]) stranger.socket.destroy();
+    for (const rawClient of [joiningServer, ...rawClients]) rawClient.socket.destroy();
   });
 
   it('are limited to connectionsMax forward streams', async () => {
-    const pair = await talkingPair({ forward: { connectionsMax: 3 } });
-    const strangers = Array.from({ length: 3 }, () => new Stranger(pair.ports.a));
-    for (const stranger of strangers) stranger.send(helloFrame({ kind: 'forward' }));
-    await eventually(() => strangers.every(({ frames }) => frames.length > 0), 'all are admitted');
-    const fourth = new Stranger(pair.ports.a);
+    const pair = await connectedPair({ forward: { connectionsMax: 3 } });
+    const rawClients = Array.from({ length: 3 }, () => new RawClient(pair.ports.a));
+    for (const rawClient of rawClients) rawClient.send(helloFrame({ kind: 'forward' }));
+    await eventually(() => rawClients.every(({ frames }) => frames.length > 0), 'all are admitted');
+    const fourth = new RawClient(pair.ports.a);
     fourth.send(helloFrame({ kind: 'forward' }));
     await eventually(() => fourth.frames.length > 0, 'the response arrives');
     const reply = decodeReply(fourth.frames[0]!);
     expect(reply.type === 'refused' && reply.reason).toMatch(/3 forward connections are open/);
-    strangers[0]!.socket.destroy();
-    await eventually(() => strangers[0]!.isClosed, 'one leaves');
+    rawClients[0]!.socket.destroy();
+    await eventually(() => rawClients[0]!.isClosed, 'one leaves');
     await converse(pair.b, 'b', pair.a, 'a');
-    const fifth = new Stranger(pair.ports.a);
+    const fifth = new RawClient(pair.ports.a);
     fifth.send(helloFrame({ kind: 'forward' }));
     await eventually(() => fifth.frames.length > 0, 'the response arrives');
     expect(decodeReply(fifth.frames[0]!).type).toBe('accepted');
-    for (const stranger of [fourth, fifth, ...strangers]) stranger.socket.destroy();
+    for (const rawClient of [fourth, fifth, ...rawClients]) rawClient.socket.destroy();
   });
 });

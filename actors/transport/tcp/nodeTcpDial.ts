@@ -2,16 +2,16 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Address } from '../address.js';
-import { nothingProven, type Proof } from '../handshakeProof.js';
-import { Connection } from './nodeTcpConnection.js';
+import { type PeerIdentity, plainTextIdentity } from '../handshakeProof.js';
+import { TcpConnection } from './nodeTcpConnection.js';
 import type { TlsCredentials } from './nodeTls.js';
 
 /** An outgoing connection that is being established. */
-export interface Dialed {
+export interface OutgoingConnection {
   readonly socket: Socket;
-  readonly connection: Connection;
+  readonly connection: TcpConnection;
   /** Calls back once the peer's identity is known. Never calls back if the TLS handshake fails. */
-  readonly whenProven: (proven: (proof: Proof) => void) => void;
+  readonly whenIdentified: (onIdentified: (peerIdentity: PeerIdentity) => void) => void;
 }
 
 /** Dials `address`, with TLS if `credentials` are given. */
@@ -19,21 +19,25 @@ export function dial(
   { host, port }: Address,
   credentials: TlsCredentials | undefined,
   messageBytesMax: number,
-): Dialed {
+): OutgoingConnection {
   if (credentials === undefined) {
     const socket = connect({ host, port });
-    const connection = new Connection(socket, messageBytesMax);
+    const connection = new TcpConnection(socket, messageBytesMax);
     // The socket buffers writes until it is connected.
-    return { socket, connection, whenProven: (proven) => proven(nothingProven) };
+    return {
+      socket,
+      connection,
+      whenIdentified: (onIdentified) => onIdentified(plainTextIdentity),
+    };
   }
   const socket = connectTls({ host, port, ...credentials.dialOptions() });
-  const connection = new Connection(socket, messageBytesMax);
+  const connection = new TcpConnection(socket, messageBytesMax);
   return {
     socket,
     connection,
-    whenProven: (proven) =>
+    whenIdentified: (onIdentified) =>
       void socket.once('secureConnect', () => {
-        if (!connection.isEnded) proven(credentials.proofOf(socket));
+        if (!connection.isEnded) onIdentified(credentials.identify(socket));
       }),
   };
 }

@@ -1,20 +1,22 @@
 import { expect, it } from 'vitest';
-import { TcpTwins } from './nodeTcpDuplicateIds.js';
+import { DuplicateIdDetector } from './nodeTcpDuplicateIds.js';
 
 it('warns when connections of one server id replace each other frequently', () => {
-  const twins = new TcpTwins();
-  const answers = [0, 50, 100, 150].map((atMs) =>
-    twins.replaced('s2', '10.0.0.2', '10.0.0.9', atMs),
+  const detector = new DuplicateIdDetector();
+  const warnings = [0, 50, 100, 150].map((atMs) =>
+    detector.recordReplacement('s2', '10.0.0.2', '10.0.0.9', atMs),
   );
-  expect(answers.slice(0, 3)).toEqual([undefined, undefined, undefined]);
-  expect(answers[3]).toMatch(
+  expect(warnings.slice(0, 3)).toEqual([undefined, undefined, undefined]);
+  expect(warnings[3]).toMatch(
     /two processes run as this server, at 10\.0\.0\.2 and at 10\.0\.0\.9/u,
   );
 });
 
 it('does not warn about occasional reconnections', () => {
-  const twins = new TcpTwins();
+  const detector = new DuplicateIdDetector();
   const minute = 60_000;
-  for (let at = 0; at < 20; at++)
-    expect(twins.replaced('s2', '10.0.0.2', '10.0.0.2', at * minute)).toBeUndefined();
+  for (let attempt = 0; attempt < 20; attempt++)
+    expect(
+      detector.recordReplacement('s2', '10.0.0.2', '10.0.0.2', attempt * minute),
+    ).toBeUndefined();
 });

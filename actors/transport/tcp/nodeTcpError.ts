@@ -3,21 +3,21 @@ import type { Address } from '../address.js';
 
 /** Wraps a listen error in a message with a remedy, and keeps its `code`. */
 export function listenError(error: NodeJS.ErrnoException, { host, port }: Address): Error {
-  return Object.assign(new Error(explanation(error, host, port)), { code: error.code });
+  return Object.assign(new Error(explainListenError(error, host, port)), { code: error.code });
 }
 
 /** Describes a socket error: an explanation for TLS errors, otherwise the system's code. */
-export function connectionError({ code = '', message }: NodeJS.ErrnoException): string {
+export function describeSocketError({ code = '', message }: NodeJS.ErrnoException): string {
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH|HTTP_REQUEST|UNSUPPORTED_PROTOCOL/u.test(code))
     return `it does not speak TLS 1.3, which this side requires: give it tls too (${code})`;
   if (/ALERT_UNKNOWN_CA|ALERT_BAD_CERT|ALERT_CERT/u.test(code))
     return `it does not accept our certificate (${code})`;
   if (/CERT|SIGNATURE|ISSUER/u.test(code))
-    return `its certificate is not accepted here (${code}): it has expired, or our ca did not sign it`;
+    return `its certificate is not accepted here (${code}): expired, or our ca did not sign it`;
   return code === '' ? message : code;
 }
 
-function explanation(error: NodeJS.ErrnoException, host: string, port: number): string {
+function explainListenError(error: NodeJS.ErrnoException, host: string, port: number): string {
   const place = `port ${port} on ${host}`;
   switch (error.code) {
     case 'EADDRINUSE':

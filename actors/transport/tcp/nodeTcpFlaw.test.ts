@@ -1,20 +1,28 @@
 import { expect, it } from 'vitest';
-import { mayEnter } from './nodeTcpFlaw.js';
+import { createTokenCheck } from './nodeTcpFlaw.js';
 import type { TlsSource } from './nodeTls.js';
 
 const tls = {} as TlsSource;
 
 it('requires remoteClientToken from remote clients only', () => {
-  const enter = mayEnter({ remoteClientToken: 'secret' });
-  expect([enter('', true), enter('', false), enter('guess', false)]).toEqual([true, false, false]);
-  expect(enter('secret', false)).toBe(true);
+  const isAllowed = createTokenCheck({ remoteClientToken: 'secret' });
+  expect([isAllowed('', true), isAllowed('', false), isAllowed('guess', false)]).toEqual([
+    true,
+    false,
+    false,
+  ]);
+  expect(isAllowed('secret', false)).toBe(true);
 });
 
 it('requires clientToken from all clients', () => {
-  const enter = mayEnter({ clientToken: 'one', remoteClientToken: 'two' });
-  expect([enter('one', false), enter('two', false), enter('', true)]).toEqual([true, false, false]);
+  const isAllowed = createTokenCheck({ clientToken: 'one', remoteClientToken: 'two' });
+  expect([isAllowed('one', false), isAllowed('two', false), isAllowed('', true)]).toEqual([
+    true,
+    false,
+    false,
+  ]);
 });
 
 it('does not accept remoteClientToken when TLS is enabled', () => {
-  expect(mayEnter({ tls, remoteClientToken: 'secret' })('secret', false)).toBe(false);
+  expect(createTokenCheck({ tls, remoteClientToken: 'secret' })('secret', false)).toBe(false);
 });

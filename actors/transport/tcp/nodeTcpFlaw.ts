@@ -4,25 +4,25 @@
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { type Address, isLoopback } from '../address.js';
-import type { MayEnter } from '../handshake.js';
+import type { ClientTokenCheck } from '../handshake.js';
 import { tokenBytesMax } from '../handshakeFormat.js';
 import type { TcpOptions } from './nodeTcpLimits.js';
 
-type Protection = Pick<
+type SecurityOptions = Pick<
   TcpOptions,
   'tls' | 'plainTextBeyondLoopback' | 'clientToken' | 'remoteClientToken'
 >;
 
 /** Returns an error message if any of the labeled addresses would be used without protection. */
 export function plainTextFlaw(
-  { tls, plainTextBeyondLoopback = false }: Protection,
+  { tls, plainTextBeyondLoopback = false }: SecurityOptions,
   addresses: Iterable<readonly [string, Address]>,
 ): string | undefined {
   if (tls !== undefined || plainTextBeyondLoopback) return undefined;
-  for (const [whose, address] of addresses) {
+  for (const [label, address] of addresses) {
     if (isLoopback(address)) continue;
     return (
-      `the address ${whose}, ${address.host}:${address.port}, is beyond this machine, and ` +
+      `the address ${label}, ${address.host}:${address.port}, is beyond this machine, and ` +
       'the traffic would be unprotected; give tls (ca, cert and key), or, in a fully ' +
       'trusted network, set plainTextBeyondLoopback'
     );
@@ -31,17 +31,21 @@ export function plainTextFlaw(
 }
 
 /** Returns the check that admits clients without a client certificate. */
-export function mayEnter({ tls, clientToken, remoteClientToken }: Protection): MayEnter {
+export function createTokenCheck({
+  tls,
+  clientToken,
+  remoteClientToken,
+}: SecurityOptions): ClientTokenCheck {
   const secret = clientToken ?? (tls === undefined ? remoteClientToken : undefined);
   if (secret === undefined) return () => tls === undefined;
-  const expected = digest(secret);
+  const expectedDigest = digest(secret);
   // Compare digests in constant time, so that timing reveals nothing about the secret.
   return (token, isLocal = false) =>
-    (isLocal && clientToken === undefined) || timingSafeEqual(digest(token), expected);
+    (isLocal && clientToken === undefined) || timingSafeEqual(digest(token), expectedDigest);
 }
 
 /** Returns an error message if `token` has an invalid length. */
-export function tokenFlaw(token: string | undefined): string | undefined {
+export function validateToken(token: string | undefined): string | undefined {
   if (token === undefined) return undefined;
   const bytes = new TextEncoder().encode(token).length;
   if (bytes > 0 && bytes <= tokenBytesMax) return undefined;

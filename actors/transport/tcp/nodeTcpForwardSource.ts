@@ -5,149 +5,158 @@
 import type { Subject } from 'rxjs';
 import type { ServerId } from '../../../machines/entry.js';
 import { WireError } from '../../wire/wireError.js';
-import type { Keeper } from '../bufferRetention.js';
-import { decodeRequest, encodeAnswer, type ForwardedRequest, mayStay } from '../forwardFormat.js';
+import type { BufferRetainer } from '../bufferRetention.js';
+import {
+  decodeRequest,
+  encodeAnswer,
+  type ForwardedRequest,
+  isLongLivedRequest,
+} from '../forwardFormat.js';
 import { answers } from '../pendingAnswers.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport.js';
-import type { Connection, ConnectionUser } from './nodeTcpConnection.js';
+import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
 import { type StreamLimits, tooManyWatches } from './nodeTcpForwardStream.js';
 
 /** Options shared by all incoming streams of one connection kind. */
-export interface SourceOptions {
+export interface ForwardSourceOptions {
   readonly kind: 'forward' | 'client';
   readonly limits: StreamLimits;
-  readonly keeper: Keeper;
+  readonly retainer: BufferRetainer;
   readonly requests$: Subject<Forwarded>;
   readonly pieces$: Subject<ServerId>;
 }
 
 /** Emits the requests of one connection, and sends their responses back on it. */
-export class TcpForwardSource implements ConnectionUser {
-  readonly #connection: Connection;
-  readonly #options: SourceOptions;
-  readonly #complain: (reason: string) => void;
-  readonly #unanswered: Tally = { count: 0, bytes: 0 };
+export class TcpForwardSource implements ConnectionHandler {
+  readonly #connection: TcpConnection;
+  readonly #options: ForwardSourceOptions;
+  readonly #reportError: (reason: string) => void;
+  readonly #pendingRequests: PendingCount = { count: 0, bytes: 0 };
   /** Watches are counted separately, so that long polls do not block other requests. */
-  readonly #watches: Tally = { count: 0, bytes: 0 };
+  readonly #pendingWatches: PendingCount = { count: 0, bytes: 0 };
   /** By pending request, the callback to run if the connection ends first. */
-  readonly #whenGone = new Map<TcpForwarded, () => void>();
+  readonly #disconnectCallbacks = new Map<TcpForwarded, () => void>();
   /** Work that waits until the peer has read the earlier responses. */
-  #whenRoom: (() => void)[] = [];
+  #awaitingCapacity: (() => void)[] = [];
 
-  constructor(connection: Connection, options: SourceOptions, complain: (reason: string) => void) {
+  constructor(
+    connection: TcpConnection,
+    options: ForwardSourceOptions,
+    reportError: (reason: string) => void,
+  ) {
     this.#connection = connection;
     this.#options = options;
-    this.#complain = complain;
+    this.#reportError = reportError;
   }
 
-  frame(body: Uint8Array): void {
-    const { kind, keeper, requests$ } = this.#options;
-    const request = decodeRequest(mayStay(body) ? body.slice() : keeper.keep(body));
+  onMessage(body: Uint8Array): void {
+    const { kind, retainer, requests$ } = this.#options;
+    const request = decodeRequest(isLongLivedRequest(body) ? body.slice() : retainer.retain(body));
     if ((request.term === 0) !== (kind === 'client'))
       throw new WireError(`a request for term ${request.term} on a ${kind} connection`);
-    const tally = this.#tallyOf(request);
-    tally.count++;
-    tally.bytes += request.bytes.length;
+    const pending = this.#pendingCountFor(request);
+    pending.count++;
+    pending.bytes += request.bytes.length;
     const forwarded = new TcpForwarded(this, request);
-    const refusal = this.#refusal(request);
-    if (refusal !== undefined) forwarded.answer(refusal);
+    const rejection = this.#checkLimits(request);
+    if (rejection !== undefined) forwarded.answer(rejection);
     else if (!requests$.observed) forwarded.answer(answers.nobodyListens);
     else requests$.next(forwarded);
-    this.#pace();
+    this.#applyBackpressure();
   }
 
-  piece(): void {
+  onFragment(): void {
     this.#options.pieces$.next('');
   }
 
-  drained(): void {
-    const waiting = this.#whenRoom;
-    this.#whenRoom = [];
-    for (const run of waiting) this.whenRoom(run);
-    this.#pace();
+  onDrain(): void {
+    const waiting = this.#awaitingCapacity;
+    this.#awaitingCapacity = [];
+    for (const run of waiting) this.whenWritable(run);
+    this.#applyBackpressure();
   }
 
   /**
    * Backpressure: calls `run` once the send buffer has capacity, or never if the connection ends.
    */
-  whenRoom(run: () => void): void {
+  whenWritable(run: () => void): void {
     if (this.#connection.isEnded) return;
-    if (this.#hasRoom && this.#whenRoom.length === 0) run();
-    else this.#whenRoom.push(run);
+    if (this.#hasCapacity && this.#awaitingCapacity.length === 0) run();
+    else this.#awaitingCapacity.push(run);
   }
 
-  ended(reason: string, isFault: boolean): void {
-    if (isFault) this.#complain(reason);
-    const whenGone = [...this.#whenGone.values()];
-    this.#whenGone.clear();
-    this.#whenRoom = [];
-    for (const run of whenGone) run();
+  onEnd(reason: string, isProtocolError: boolean): void {
+    if (isProtocolError) this.#reportError(reason);
+    const callbacks = [...this.#disconnectCallbacks.values()];
+    this.#disconnectCallbacks.clear();
+    this.#awaitingCapacity = [];
+    for (const run of callbacks) run();
   }
 
   /** Calls `run` when the connection ends, unless `forwarded` gets its response first. */
-  whenGone(forwarded: TcpForwarded, run: () => void): void {
+  onDisconnect(forwarded: TcpForwarded, run: () => void): void {
     if (this.#connection.isEnded) run();
-    else this.#whenGone.set(forwarded, run);
+    else this.#disconnectCallbacks.set(forwarded, run);
   }
 
   /**
    * Sends a response, once the send buffer has capacity. A watch result is not queued but replaced
    * by *overloaded*: the client can repeat the watch without missing anything.
    */
-  answer(forwarded: TcpForwarded, answer: ForwardAnswer): void {
+  respond(forwarded: TcpForwarded, response: ForwardAnswer): void {
     if (forwarded.kind === 'watch') {
-      this.#send(forwarded, this.#hasRoom ? answer : answers.overloaded);
-    } else this.whenRoom(() => this.#send(forwarded, answer));
+      this.#send(forwarded, this.#hasCapacity ? response : answers.overloaded);
+    } else this.whenWritable(() => this.#send(forwarded, response));
   }
 
-  get #hasRoom(): boolean {
+  get #hasCapacity(): boolean {
     return this.#connection.unsentBytes <= this.#options.limits.queueBytesMax;
   }
 
-  #send(forwarded: TcpForwarded, answer: ForwardAnswer): void {
+  #send(forwarded: TcpForwarded, response: ForwardAnswer): void {
     const { id } = forwarded;
-    const tally = this.#tallyOf(forwarded);
-    tally.count--;
-    tally.bytes -= forwarded.bytes.length;
-    this.#whenGone.delete(forwarded);
+    const pending = this.#pendingCountFor(forwarded);
+    pending.count--;
+    pending.bytes -= forwarded.bytes.length;
+    this.#disconnectCallbacks.delete(forwarded);
     const connection = this.#connection;
     if (connection.isEnded) return;
-    encodeAnswer(connection.beginFrame(), id, answer);
+    encodeAnswer(connection.beginFrame(), id, response);
     if (!connection.endFrame()) {
       const { messageBytesMax } = this.#options.limits;
       const reason = `the response exceeds the message limit of ${messageBytesMax} bytes`;
       encodeAnswer(connection.beginFrame(), id, { type: 'unknown', reason });
       connection.endFrame();
     }
-    this.#pace();
+    this.#applyBackpressure();
   }
 
-  #tallyOf({ kind }: ForwardRequest): Tally {
-    return kind === 'watch' ? this.#watches : this.#unanswered;
+  #pendingCountFor({ kind }: ForwardRequest): PendingCount {
+    return kind === 'watch' ? this.#pendingWatches : this.#pendingRequests;
   }
 
-  #refusal({ kind }: ForwardRequest): ForwardAnswer | undefined {
+  #checkLimits({ kind }: ForwardRequest): ForwardAnswer | undefined {
     const { limits } = this.#options;
     if (kind !== 'watch') {
-      return this.#unanswered.count > limits.requestsMax ? answers.overloaded : undefined;
+      return this.#pendingRequests.count > limits.requestsMax ? answers.overloaded : undefined;
     }
-    const { count, bytes } = this.#watches;
-    const isTooMuch = count > limits.watchesMax || bytes > limits.queueBytesMax;
-    return isTooMuch ? tooManyWatches(limits) : undefined;
+    const { count, bytes } = this.#pendingWatches;
+    const isOverLimit = count > limits.watchesMax || bytes > limits.queueBytesMax;
+    return isOverLimit ? tooManyWatches(limits) : undefined;
   }
 
   /** Pauses reading while the peer has unread responses or too many pending request bytes. */
-  #pace(): void {
+  #applyBackpressure(): void {
     const connection = this.#connection;
     if (connection.isEnded) return;
     const { queueBytesMax } = this.#options.limits;
-    const isTaken = this.#hasRoom && this.#whenRoom.length === 0;
-    connection.read(isTaken && this.#unanswered.bytes <= queueBytesMax);
+    const isDrained = this.#hasCapacity && this.#awaitingCapacity.length === 0;
+    connection.setReading(isDrained && this.#pendingRequests.bytes <= queueBytesMax);
   }
 }
 
 /** Number and total size of pending requests. */
-interface Tally {
+interface PendingCount {
   count: number;
   bytes: number;
 }
@@ -175,17 +184,17 @@ class TcpForwarded implements Forwarded {
     this.id = request.id;
   }
 
-  answer(answer: ForwardAnswer): void {
+  answer(response: ForwardAnswer): void {
     const source = this.#source;
     this.#source = undefined;
-    source?.answer(this, answer);
+    source?.respond(this, response);
   }
 
   whenGone(run: () => void): void {
-    this.#source?.whenGone(this, run);
+    this.#source?.onDisconnect(this, run);
   }
 
   whenRoom(run: () => void): void {
-    this.#source?.whenRoom(run);
+    this.#source?.whenWritable(run);
   }
 }

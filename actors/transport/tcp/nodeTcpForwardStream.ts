@@ -6,29 +6,29 @@
 import { largePayloadBytesMin } from '../../wire/wire.js';
 import { WireError } from '../../wire/wireError.js';
 import { decodeAnswer, encodeRequest } from '../forwardFormat.js';
-import type { Introduction } from '../handshake.js';
+import type { DialerHandshake } from '../handshake.js';
 import { answers, PendingAnswers, type TakeAnswer } from '../pendingAnswers.js';
-import { levelOf, tooNewFor } from '../requestLevels.js';
+import { olderReleaseMessage, requiredFeatureLevel } from '../requestLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport.js';
-import type { Connection } from './nodeTcpConnection.js';
-import type { Dialed } from './nodeTcpDial.js';
-import { introduce } from './nodeTcpHandshake.js';
+import type { TcpConnection } from './nodeTcpConnection.js';
+import type { OutgoingConnection } from './nodeTcpDial.js';
+import { runDialerHandshake } from './nodeTcpHandshake.js';
 import type { ConnectionLimits } from './nodeTcpLimits.js';
 
 /**
  * A stream that fails every request. Used for unknown servers and when the transport is not open.
  */
 export const unopenedStream: ForwardStream = {
-  request: (_request, answer) => answerLater(answer, answers.notConnected),
+  request: (_request, onResponse) => respondAsync(onResponse, answers.notConnected),
   close: () => {},
 };
 
 /** Receives the events of a stream. */
-export interface StreamUser {
+export interface StreamListener {
   /** A response arrived. */
-  heard?(): void;
+  onResponse?(): void;
   /** The stream ended, and all of its pending requests were failed. */
-  ended?(reason: string): void;
+  onEnd?(reason: string): void;
 }
 
 /** The limits of a request stream. */
@@ -39,72 +39,79 @@ export interface StreamLimits extends ConnectionLimits {
 
 /** Returns the response to a watch that exceeds the limits of its connection. */
 export function tooManyWatches({ watchesMax, queueBytesMax }: StreamLimits): ForwardAnswer {
-  const most = `${watchesMax} watches of one connection (watchesMax), or ${queueBytesMax} bytes`;
-  return { type: 'notDone', reason: `${most}, may wait; watch less, or on another connection` };
+  const limit = `${watchesMax} watches of one connection (watchesMax), or ${queueBytesMax} bytes`;
+  return {
+    type: 'notDone',
+    reason: `${limit}, may wait; watch less, or on another connection`,
+  };
 }
 
 /** A request stream over one connection. */
 export class TcpForwardStream implements ForwardStream {
-  readonly #connection: Connection;
+  readonly #connection: TcpConnection;
   readonly #limits: StreamLimits;
   readonly #term: number;
-  readonly #user: StreamUser;
+  readonly #listener: StreamListener;
   readonly #pending = new PendingAnswers();
-  readonly #introduction: Introduction;
+  readonly #handshake: DialerHandshake;
   /** Requests that need a feature level, held until the handshake reveals the peer's level. */
-  readonly #early: Parameters<TcpForwardStream['request']>[] = [];
-  #watches = 0;
-  #aside = 0;
-  #isUp = false;
-  #isOver = false;
+  readonly #heldRequests: Parameters<TcpForwardStream['request']>[] = [];
+  #watchCount = 0;
+  #backgroundCount = 0;
+  #isEstablished = false;
+  #isEnded = false;
 
   /**
    * Requests are buffered until the handshake succeeds. They are addressed to the leader of `term`,
    * or to any leader if `term` is 0.
    */
   constructor(
-    dialed: Dialed,
-    introduction: Introduction,
+    outgoing: OutgoingConnection,
+    handshake: DialerHandshake,
     limits: StreamLimits,
     term: number,
-    user: StreamUser = {},
+    listener: StreamListener = {},
   ) {
-    this.#connection = dialed.connection;
+    this.#connection = outgoing.connection;
     this.#limits = limits;
     this.#term = term;
-    this.#user = user;
-    this.#introduction = introduction;
-    introduce(dialed, introduction, limits.handshakeMs, (objection) =>
-      objection === undefined ? this.#begin() : this.#end(objection),
+    this.#listener = listener;
+    this.#handshake = handshake;
+    runDialerHandshake(outgoing, handshake, limits.handshakeMs, (rejection) =>
+      rejection === undefined ? this.#onEstablished() : this.#end(rejection),
     );
   }
 
   /** Whether the stream has ended. Further responses are generated locally. */
-  get isOver(): boolean {
-    return this.#isOver;
+  get isEnded(): boolean {
+    return this.#isEnded;
   }
 
   /** Number of pending requests, excluding watches and background requests. */
-  get unanswered(): number {
-    return this.#pending.size - this.#watches - this.#aside;
+  get pendingCount(): number {
+    return this.#pending.size - this.#watchCount - this.#backgroundCount;
   }
 
   /** Number of pending watches. */
-  get watches(): number {
-    return this.#watches;
+  get watchCount(): number {
+    return this.#watchCount;
   }
 
   /** A background request may stay pending forever, and does not count as pending. */
-  request(request: ForwardRequest, answer: TakeAnswer, isAside = isStanding(request)): void {
+  request(
+    request: ForwardRequest,
+    onResponse: TakeAnswer,
+    isBackground = isMembersLongPoll(request),
+  ): void {
     const connection = this.#connection;
-    if (connection.isEnded) return answerLater(answer, answers.notConnected);
-    if (levelOf(request.kind) > 0 && !this.#isUp) {
-      this.#early.push([request, answer, isAside]);
+    if (connection.isEnded) return respondAsync(onResponse, answers.notConnected);
+    if (requiredFeatureLevel(request.kind) > 0 && !this.#isEstablished) {
+      this.#heldRequests.push([request, onResponse, isBackground]);
       return;
     }
-    const refusal = this.#refusal(request);
-    if (refusal !== undefined) return answerLater(answer, refusal);
-    const id = this.#pending.add(this.#counted(request.kind, isAside, answer));
+    const rejection = this.#checkSendable(request);
+    if (rejection !== undefined) return respondAsync(onResponse, rejection);
+    const id = this.#pending.add(this.#withCounting(request.kind, isBackground, onResponse));
     const { bytes } = request;
     const { length } = bytes;
     const isLong = length >= largePayloadBytesMin;
@@ -121,53 +128,59 @@ export class TcpForwardStream implements ForwardStream {
   }
 
   /** Returns the response for a request that must not be sent. Watches have their own limit. */
-  #refusal({ kind }: ForwardRequest): ForwardAnswer | undefined {
-    const { featureLevel = Number.POSITIVE_INFINITY } = this.#introduction;
-    if (featureLevel < levelOf(kind)) return { type: 'threw', message: tooNewFor('this server') };
+  #checkSendable({ kind }: ForwardRequest): ForwardAnswer | undefined {
+    const { featureLevel = Number.POSITIVE_INFINITY } = this.#handshake;
+    if (featureLevel < requiredFeatureLevel(kind))
+      return { type: 'threw', message: olderReleaseMessage('this server') };
     const { requestsMax, watchesMax, queueBytesMax } = this.#limits;
     if (this.#connection.unsentBytes > queueBytesMax) return answers.overloaded;
-    if (kind !== 'watch') return this.unanswered < requestsMax ? undefined : answers.overloaded;
-    return this.#watches < watchesMax ? undefined : tooManyWatches(this.#limits);
+    if (kind !== 'watch') return this.pendingCount < requestsMax ? undefined : answers.overloaded;
+    return this.#watchCount < watchesMax ? undefined : tooManyWatches(this.#limits);
   }
 
-  #counted(kind: ForwardRequest['kind'], isAside: boolean, take: TakeAnswer): TakeAnswer {
-    if (kind !== 'watch' && !isAside) return take;
-    const count = (one: number) => {
-      if (isAside) this.#aside += one;
-      else this.#watches += one;
+  #withCounting(
+    kind: ForwardRequest['kind'],
+    isBackground: boolean,
+    onResponse: TakeAnswer,
+  ): TakeAnswer {
+    if (kind !== 'watch' && !isBackground) return onResponse;
+    const adjustCount = (delta: number) => {
+      if (isBackground) this.#backgroundCount += delta;
+      else this.#watchCount += delta;
     };
-    count(1);
-    return (answer) => {
-      count(-1);
-      take(answer);
+    adjustCount(1);
+    return (response) => {
+      adjustCount(-1);
+      onResponse(response);
     };
   }
 
-  #begin(): void {
-    this.#isUp = true;
-    this.#connection.user = {
-      frame: (body) => {
-        const { id, answer } = decodeAnswer(body);
-        this.#user.heard?.();
-        if (!this.#pending.settle(id, answer))
+  #onEstablished(): void {
+    this.#isEstablished = true;
+    this.#connection.handler = {
+      onMessage: (body) => {
+        const { id, answer: response } = decodeAnswer(body);
+        this.#listener.onResponse?.();
+        if (!this.#pending.settle(id, response))
           throw new WireError(`a response to request ${id}, which is not pending`);
       },
-      ended: (reason) => this.#end(reason),
+      onEnd: (reason) => this.#end(reason),
     };
-    for (const early of this.#early.splice(0)) this.request(...early);
+    for (const heldRequest of this.#heldRequests.splice(0)) this.request(...heldRequest);
   }
 
   #end(reason: string): void {
-    this.#isOver = true;
+    this.#isEnded = true;
     // If the handshake did not complete, no request was sent, so the outcome is *not done*.
-    for (const [, answer] of this.#early.splice(0)) answerLater(answer, notConnected(reason));
-    this.#pending.settleAll(this.#isUp ? answers.streamEnded : notConnected(reason));
-    this.#user.ended?.(reason);
+    for (const [, onResponse] of this.#heldRequests.splice(0))
+      respondAsync(onResponse, notConnected(reason));
+    this.#pending.settleAll(this.#isEstablished ? answers.streamEnded : notConnected(reason));
+    this.#listener.onEnd?.(reason);
   }
 }
 
 /** Whether the request is a long poll for a membership change. */
-function isStanding({ kind, sequence }: ForwardRequest): boolean {
+function isMembersLongPoll({ kind, sequence }: ForwardRequest): boolean {
   return kind === 'members' && sequence > 0;
 }
 
@@ -176,6 +189,6 @@ function notConnected(reason: string): ForwardAnswer {
 }
 
 /** Delivers a response asynchronously. */
-export function answerLater(take: TakeAnswer, answer: ForwardAnswer): void {
-  queueMicrotask(() => take(answer));
+export function respondAsync(onResponse: TakeAnswer, response: ForwardAnswer): void {
+  queueMicrotask(() => onResponse(response));
 }

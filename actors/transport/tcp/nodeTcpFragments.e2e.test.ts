@@ -13,7 +13,7 @@ import { FragmentAssembler } from '../../wire/frameFragments.js';
 import { decodeMessage } from '../../wire/wire.js';
 import type { Transport } from '../transport.js';
 import { noticesOf, pairOf, reasonsOf } from './nodeTcpPair.fixture.js';
-import { type MuteServer, muteServer } from './nodeTcpStranger.fixture.js';
+import { type SilentServer, startSilentServer } from './nodeTcpStranger.fixture.js';
 
 const mebibyte = 1024 * 1024;
 
@@ -26,7 +26,10 @@ function append(prevLogIndex: number, bytes: number): AppendEntriesRequest {
   return { ...heartbeat('a', 1), prevLogIndex, entries: [entry] };
 }
 
-const beat = (term: number, prevLogIndex: number) => ({ ...heartbeat('a', term), prevLogIndex });
+const heartbeatAt = (term: number, prevLogIndex: number) => ({
+  ...heartbeat('a', term),
+  prevLogIndex,
+});
 
 describe('a message that is longer than a frame', () => {
   it('arrives intact', async () => {
@@ -53,22 +56,22 @@ describe('a message that is longer than a frame', () => {
       request.answer({ type: 'done', index: 1, bytes: request.bytes });
     });
     const stream = pair.a.forward('b', 1);
-    const answered: number[] = [];
+    const responseLengths: number[] = [];
     const sizes = [1, 8 * mebibyte, 2, 300_000, 3];
     for (const size of sizes)
-      stream.request(asked('command', new Uint8Array(size)), (answer) =>
-        answered.push(answer.type === 'done' ? answer.bytes.length : -1),
+      stream.request(asked('command', new Uint8Array(size)), (response) =>
+        responseLengths.push(response.type === 'done' ? response.bytes.length : -1),
       );
-    await eventually(() => answered.length === sizes.length, 'all are answered');
+    await eventually(() => responseLengths.length === sizes.length, 'all are answered');
     expect(lengths).toEqual(sizes);
-    expect(answered).toEqual(sizes);
+    expect(responseLengths).toEqual(sizes);
     stream.close();
   });
 });
 
 describe('a long message in flight', () => {
   /** Connects a to a fake server b that stops reading, and logs b's messages after `resume`. */
-  async function stalled(): Promise<{
+  async function stalledLink(): Promise<{
     a: Transport;
     resume: () => void;
     seen: string[];
@@ -77,10 +80,10 @@ describe('a long message in flight', () => {
     const pair = await pairOf({ queueBytesMax: 30 * mebibyte, silenceMs: 60_000 });
     const notices = noticesOf(pair.a);
     const seen: string[] = [];
-    const fragments = new FragmentAssembler(16 * mebibyte);
-    const mute: MuteServer = await muteServer(pair, (body, part) => {
-      if (part === 'fragment') return fragments.add(body);
-      const bytes = part === 'whole' ? body : fragments.end(body);
+    const assembler = new FragmentAssembler(16 * mebibyte);
+    const silentServer: SilentServer = await startSilentServer(pair, (body, part) => {
+      if (part === 'fragment') return assembler.add(body);
+      const bytes = part === 'whole' ? body : assembler.end(body);
       const message = decodeMessage(new ByteReader(bytes), 'a');
       seen.push(
         `${message.type} ${'prevLogIndex' in message ? message.prevLogIndex : ''} ${message.term}`,
@@ -90,15 +93,15 @@ describe('a long message in flight', () => {
     // Wait for the last heartbeat, identified by its term, so none is in flight when b pauses.
     let term = 0;
     await eventually(() => {
-      if (seen.length === 0) pair.a.send('b', 0, beat(++term, 1));
+      if (seen.length === 0) pair.a.send('b', 0, heartbeatAt(++term, 1));
       return seen.at(-1) === `AppendEntriesRequest 1 ${term}`;
     }, 'a is connected');
-    mute.sockets[0]!.pause();
+    silentServer.sockets[0]!.pause();
     seen.length = 0;
     return {
       a: pair.a,
       seen,
-      resume: () => void mute.sockets[0]!.resume(),
+      resume: () => void silentServer.sockets[0]!.resume(),
       reasons: () => reasonsOf(notices),
     };
   }
@@ -114,11 +117,11 @@ describe('a long message in flight', () => {
   } as const;
 
   it('is overtaken by heartbeats and votes', async () => {
-    const { a, resume, seen } = await stalled();
+    const { a, resume, seen } = await stalledLink();
     for (const message of [bigA, bigB, bigC]) a.send('b', 0, message);
     // Let the kernel buffers fill, as on a slow network.
     await new Promise((resolve) => setImmediate(resolve));
-    a.send('b', 0, beat(7, 40));
+    a.send('b', 0, heartbeatAt(7, 40));
     a.send('b', 0, vote);
     resume();
     await eventually(() => seen.length === 5, 'all arrive');
@@ -130,17 +133,17 @@ describe('a long message in flight', () => {
   });
 
   it('is not overtaken by a heartbeat that depends on its entries', async () => {
-    const { a, resume, seen } = await stalled();
+    const { a, resume, seen } = await stalledLink();
     for (const message of [bigA, bigB, bigC]) a.send('b', 0, message);
     await new Promise((resolve) => setImmediate(resolve));
-    a.send('b', 0, beat(7, 43));
+    a.send('b', 0, heartbeatAt(7, 43));
     resume();
     await eventually(() => seen.length === 4, 'all arrive');
     expect(seen.at(-1)).toBe('AppendEntriesRequest 43 7');
   });
 
   it('does not block a vote even when the queue drops entries', async () => {
-    const { a, resume, seen, reasons } = await stalled();
+    const { a, resume, seen, reasons } = await stalledLink();
     for (const message of [bigA, bigB, bigC, bigC, bigC, bigC, bigC]) a.send('b', 0, message);
     await new Promise((resolve) => setImmediate(resolve));
     for (let i = 0; i < 10; i++) a.send('b', 0, bigC);

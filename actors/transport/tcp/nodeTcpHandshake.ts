@@ -1,5 +1,5 @@
 /** Runs the handshake over a TCP connection: one frame in each direction, within a timeout. */
-import type { Introduction } from '../handshake.js';
+import type { DialerHandshake } from '../handshake.js';
 import {
   decodeHello,
   decodeReply,
@@ -7,93 +7,96 @@ import {
   encodeReply,
   type Hello,
 } from '../handshakeFormat.js';
-import type { Proof } from '../handshakeProof.js';
-import type { Connection, ConnectionUser } from './nodeTcpConnection.js';
-import type { TcpStation } from './nodeTcpContext.js';
-import type { Dialed } from './nodeTcpDial.js';
+import type { PeerIdentity } from '../handshakeProof.js';
+import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
+import type { TcpContext } from './nodeTcpContext.js';
+import type { OutgoingConnection } from './nodeTcpDial.js';
 
 /**
  * Runs the dialer's side. Calls `done` once: with undefined if both sides accepted, otherwise with
  * the reason for the failure. The timeout includes connecting.
  */
-export function introduce(
-  { connection, whenProven }: Dialed,
-  introduction: Introduction,
+export function runDialerHandshake(
+  { connection, whenIdentified }: OutgoingConnection,
+  handshake: DialerHandshake,
   handshakeMs: number,
-  done: (objection: string | undefined) => void,
+  done: (rejection: string | undefined) => void,
 ): void {
-  const timer = startLimit(connection, handshakeMs);
-  const ended = (reason: string) => {
+  const timer = startHandshakeTimeout(connection, handshakeMs);
+  const onEnd = (reason: string) => {
     clearTimeout(timer);
     done(reason);
   };
-  connection.user = { frame: () => connection.close('it sent a frame before our hello'), ended };
-  whenProven((proof) => {
-    const stranger = introduction.objectionToProof(proof);
-    if (stranger !== undefined) return connection.close(stranger);
-    connection.user = {
-      frame(body) {
-        const objection = introduction.objectionToReply(decodeReply(body), proof);
-        if (objection !== undefined) return connection.close(objection);
+  connection.handler = {
+    onMessage: () => connection.close('it sent a frame before our hello'),
+    onEnd,
+  };
+  whenIdentified((peerIdentity) => {
+    const identityError = handshake.validatePeerIdentity(peerIdentity);
+    if (identityError !== undefined) return connection.close(identityError);
+    connection.handler = {
+      onMessage(body) {
+        const rejection = handshake.validateReply(decodeReply(body), peerIdentity);
+        if (rejection !== undefined) return connection.close(rejection);
         clearTimeout(timer);
         connection.admit();
         done(undefined);
       },
-      ended,
+      onEnd,
     };
-    connection.writeNow((writer) => encodeHello(writer, introduction.hello()));
+    connection.writeNow((writer) => encodeHello(writer, handshake.hello()));
   });
 }
 
 /** Outcome of an incoming handshake: the peer's hello if one arrived, and any rejection reason. */
-export interface Visit {
+export interface IncomingHandshake {
   readonly hello: Hello | undefined;
-  readonly objection: string | undefined;
+  readonly rejection: string | undefined;
 }
 
 /** Runs the listener's side. `checkCapacity` may reject the connection. Calls `done` once. */
-export function receive(
-  connection: Connection,
-  station: TcpStation,
-  proof: Proof,
-  isFull: (hello: Hello) => string | undefined,
-  done: (visit: Visit) => void,
+export function runListenerHandshake(
+  connection: TcpConnection,
+  context: TcpContext,
+  peerIdentity: PeerIdentity,
+  checkCapacity: (hello: Hello) => string | undefined,
+  done: (outcome: IncomingHandshake) => void,
 ): void {
-  const { handshake, limits, unfinished } = station;
-  const timer = startLimit(connection, limits.handshakeMs);
-  connection.user = {
-    frame(body) {
+  const { handshake, limits, partialRequestBudget } = context;
+  const timer = startHandshakeTimeout(connection, limits.handshakeMs);
+  connection.handler = {
+    onMessage(body) {
       const hello = decodeHello(body);
-      const full = isFull(hello);
+      const capacityError = checkCapacity(hello);
       const reply =
-        full === undefined
-          ? handshake.answer(hello, proof)
-          : ({ type: 'refused', reason: full } as const);
+        capacityError === undefined
+          ? handshake.replyTo(hello, peerIdentity)
+          : ({ type: 'refused', reason: capacityError } as const);
       if (reply.type === 'refused') {
-        connection.user = leaving(timer);
+        connection.handler = awaitDisconnect(timer);
         connection.endWith((writer) => encodeReply(writer, reply));
-        return done({ hello, objection: reply.reason });
+        return done({ hello, rejection: reply.reason });
       }
       clearTimeout(timer);
       connection.writeNow((writer) => encodeReply(writer, reply));
-      connection.admit(hello.kind === 'client' ? unfinished : undefined);
-      done({ hello, objection: undefined });
+      connection.admit(hello.kind === 'client' ? partialRequestBudget : undefined);
+      done({ hello, rejection: undefined });
     },
-    ended(reason) {
+    onEnd(reason) {
       clearTimeout(timer);
-      done({ hello: undefined, objection: reason });
+      done({ hello: undefined, rejection: reason });
     },
   };
 }
 
-function startLimit(connection: Connection, handshakeMs: number): NodeJS.Timeout {
+function startHandshakeTimeout(connection: TcpConnection, handshakeMs: number): NodeJS.Timeout {
   return setTimeout(() => connection.close(`no handshake within ${handshakeMs} ms`), handshakeMs);
 }
 
 /** Lets a rejected peer read the reason and disconnect, until the handshake timeout expires. */
-function leaving(timer: NodeJS.Timeout): ConnectionUser {
+function awaitDisconnect(timer: NodeJS.Timeout): ConnectionHandler {
   return {
-    frame: () => {},
-    ended: () => clearTimeout(timer),
+    onMessage: () => {},
+    onEnd: () => clearTimeout(timer),
   };
 }

@@ -8,14 +8,14 @@ import {
 } from '../../../testing/contracts/transportPair.js';
 import { encodeMessage } from '../../wire/wire.js';
 import { decodeReply, type Hello } from '../handshakeFormat.js';
-import { closed, listening, pairOf } from './nodeTcpPair.fixture.js';
+import { closeRawServer, pairOf, startRawServer } from './nodeTcpPair.fixture.js';
 import {
-  closesAndTalksOn,
+  connectedPair,
+  expectClosedAndPairHealthy,
   frame,
   helloFrame,
+  RawClient,
   randomBytes,
-  Stranger,
-  talkingPair,
 } from './nodeTcpStranger.fixture.js';
 
 /** A frame header with the largest possible length. */
@@ -23,62 +23,62 @@ const sixteenMiB = Uint8Array.of(255, 255, 255, 0);
 
 describe('an unauthenticated connection', () => {
   it.each([1, 2, 3, 4, 5])('is closed when it sends random bytes (seed %i)', async (seed) => {
-    const pair = await talkingPair({ handshakeMs: 200 });
-    const stranger = new Stranger(pair.ports.a);
-    stranger.send(randomBytes(100_000, seed));
-    await closesAndTalksOn(pair, stranger);
-    expect(stranger.frames).toEqual([]);
+    const pair = await connectedPair({ handshakeMs: 200 });
+    const rawClient = new RawClient(pair.ports.a);
+    rawClient.send(randomBytes(100_000, seed));
+    await expectClosedAndPairHealthy(pair, rawClient);
+    expect(rawClient.frames).toEqual([]);
   });
 
   it('is closed at once when it announces 16 MiB', async () => {
-    const pair = await talkingPair();
-    const stranger = new Stranger(pair.ports.a);
-    stranger.send(sixteenMiB);
-    await closesAndTalksOn(pair, stranger);
+    const pair = await connectedPair();
+    const rawClient = new RawClient(pair.ports.a);
+    rawClient.send(sixteenMiB);
+    await expectClosedAndPairHealthy(pair, rawClient);
     expect(pair.reasons.join()).toContain('a frame of 16777215 bytes, above the 4096 allowed');
   });
 
   it('is closed when it speaks another protocol', async () => {
-    const pair = await talkingPair();
-    const stranger = new Stranger(pair.ports.a);
-    stranger.send(new TextEncoder().encode('GET / HTTP/1.1\r\n\r\n'));
-    await closesAndTalksOn(pair, stranger);
+    const pair = await connectedPair();
+    const rawClient = new RawClient(pair.ports.a);
+    rawClient.send(new TextEncoder().encode('GET / HTTP/1.1\r\n\r\n'));
+    await expectClosedAndPairHealthy(pair, rawClient);
   });
 
   it('is closed when it ends at any point of the handshake', async () => {
-    const pair = await talkingPair();
+    const pair = await connectedPair();
     const hello = helloFrame();
     for (let length = 0; length < hello.length; length += 7) {
-      const stranger = new Stranger(pair.ports.a);
-      stranger.socket.end(hello.subarray(0, length));
-      await closesAndTalksOn(pair, stranger);
+      const rawClient = new RawClient(pair.ports.a);
+      rawClient.socket.end(hello.subarray(0, length));
+      await expectClosedAndPairHealthy(pair, rawClient);
     }
   });
 
   it('is closed when its hello is missing or too slow', async () => {
-    const pair = await talkingPair({ handshakeMs: 50 });
-    const silent = new Stranger(pair.ports.a);
-    const slow = new Stranger(pair.ports.a);
+    const pair = await connectedPair({ handshakeMs: 50 });
+    const silent = new RawClient(pair.ports.a);
+    const slow = new RawClient(pair.ports.a);
     let sent = 0;
     await eventually(() => {
       slow.send(helloFrame().subarray(sent, ++sent));
       return sent === 20;
     }, 'some bytes are sent');
-    await closesAndTalksOn(pair, silent);
-    await closesAndTalksOn(pair, slow);
+    await expectClosedAndPairHealthy(pair, silent);
+    await expectClosedAndPairHealthy(pair, slow);
     expect(pair.reasons.join()).toContain('no handshake within 50 ms');
   });
 
   it('is accepted when its hello arrives byte by byte within the timeout', async () => {
-    const pair = await talkingPair();
-    const stranger = new Stranger(pair.ports.a);
-    for (const byte of helloFrame({ kind: 'forward' })) stranger.send(Uint8Array.of(byte));
-    await eventually(() => stranger.frames.length > 0, 'the response arrives');
-    expect(decodeReply(stranger.frames[0]!)).toMatchObject({ type: 'accepted', serverId: 'a' });
-    stranger.socket.destroy();
+    const pair = await connectedPair();
+    const rawClient = new RawClient(pair.ports.a);
+    for (const byte of helloFrame({ kind: 'forward' })) rawClient.send(Uint8Array.of(byte));
+    await eventually(() => rawClient.frames.length > 0, 'the response arrives');
+    expect(decodeReply(rawClient.frames[0]!)).toMatchObject({ type: 'accepted', serverId: 'a' });
+    rawClient.socket.destroy();
   });
 
-  const refused: readonly [string, Partial<Hello>, RegExp][] = [
+  const rejectedCases: readonly [string, Partial<Hello>, RegExp][] = [
     ['belongs to another cluster', { clusterId: 'x\ny' }, /cluster "contract".*"x\?y"/],
     ['expects another server', { receiverId: 'c' }, /this is "a", not "c"/],
     ['has an unknown id', { serverId: 'constructor' }, /knows of no server "constructor"/],
@@ -86,17 +86,17 @@ describe('an unauthenticated connection', () => {
     ['has another store than before', { storeId: 'new' }, /"store of b".*"new".*folder/],
     ['supports only later versions', { lowestVersion: 7, highestVersion: 9 }, /7 to 9.*upgrade/],
   ];
-  it.each(refused)(
+  it.each(rejectedCases)(
     'receives the reason for its rejection when it %s',
-    async (_, changes, reason) => {
-      const pair = await talkingPair();
-      const stranger = new Stranger(pair.ports.a);
-      stranger.send(helloFrame(changes));
-      await eventually(() => stranger.frames.length > 0, 'the response arrives');
-      const reply = decodeReply(stranger.frames[0]!);
+    async (_, overrides, reason) => {
+      const pair = await connectedPair();
+      const rawClient = new RawClient(pair.ports.a);
+      rawClient.send(helloFrame(overrides));
+      await eventually(() => rawClient.frames.length > 0, 'the response arrives');
+      const reply = decodeReply(rawClient.frames[0]!);
       expect(reply.type === 'refused' && reply.reason).toMatch(reason);
       expect(pair.reasons.join()).toMatch(reason);
-      await closesAndTalksOn(pair, stranger);
+      await expectClosedAndPairHealthy(pair, rawClient);
     },
   );
 });
@@ -117,43 +117,46 @@ describe('a connection that impersonates a server', () => {
   ];
   for (const kind of ['raft', 'forward'] as const)
     it.each(garbage)(`is closed when it sends %s on a ${kind} connection`, async (_, bytes) => {
-      const pair = await talkingPair();
-      const stranger = new Stranger(pair.ports.a);
-      stranger.send(helloFrame({ kind }));
-      await eventually(() => stranger.frames.length > 0, 'the peer is admitted');
-      stranger.send(bytes);
-      await eventually(() => pair.reasons.some((r) => r.includes('cannot be read')), 'a reports it');
-      await closesAndTalksOn(pair, stranger);
+      const pair = await connectedPair();
+      const rawClient = new RawClient(pair.ports.a);
+      rawClient.send(helloFrame({ kind }));
+      await eventually(() => rawClient.frames.length > 0, 'the peer is admitted');
+      rawClient.send(bytes);
+      await eventually(
+        () => pair.reasons.some((reason) => reason.includes('cannot be read')),
+        'a reports it',
+      );
+      await expectClosedAndPairHealthy(pair, rawClient);
     });
 
   it('replaces the previous connection until the real server redials', async () => {
-    const pair = await talkingPair();
-    const stranger = new Stranger(pair.ports.a);
-    stranger.send(helloFrame());
-    await closesAndTalksOn(pair, stranger);
+    const pair = await connectedPair();
+    const rawClient = new RawClient(pair.ports.a);
+    rawClient.send(helloFrame());
+    await expectClosedAndPairHealthy(pair, rawClient);
   });
 
   it('cannot allocate memory by announcing a long frame', async () => {
-    const pair = await talkingPair();
-    const strangers = Array.from({ length: 50 }, () => new Stranger(pair.ports.a));
+    const pair = await connectedPair();
+    const rawClients = Array.from({ length: 50 }, () => new RawClient(pair.ports.a));
     const before = process.memoryUsage().arrayBuffers;
-    for (const stranger of strangers) stranger.send(helloFrame({ kind: 'forward' }));
-    await eventually(() => strangers.every(({ frames }) => frames.length > 0), 'all are admitted');
+    for (const rawClient of rawClients) rawClient.send(helloFrame({ kind: 'forward' }));
+    await eventually(() => rawClients.every(({ frames }) => frames.length > 0), 'all are admitted');
     const longestFrame = Uint8Array.of(0, 0, 4, 1, 1, 1, 1, 1);
-    for (const stranger of strangers) stranger.send(longestFrame);
+    for (const rawClient of rawClients) rawClient.send(longestFrame);
     await converse(pair.b, 'b', pair.a, 'a');
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(50 * 1024 * 1024);
-    for (const stranger of strangers) stranger.socket.destroy();
+    for (const rawClient of rawClients) rawClient.socket.destroy();
   });
 
   it('cannot flood the log with rejections', async () => {
-    const pair = await talkingPair();
+    const pair = await connectedPair();
     const before = pair.reasons.length;
     for (let i = 0; i < 100; i++) {
-      const stranger = new Stranger(pair.ports.a);
-      stranger.send(helloFrame({ clusterId: `cluster ${i}` }));
-      await eventually(() => stranger.frames.length > 0, 'it is refused');
-      stranger.socket.destroy();
+      const rawClient = new RawClient(pair.ports.a);
+      rawClient.send(helloFrame({ clusterId: `cluster ${i}` }));
+      await eventually(() => rawClient.frames.length > 0, 'it is refused');
+      rawClient.socket.destroy();
     }
     expect(pair.reasons.length - before).toBeLessThan(20);
   });
@@ -161,18 +164,18 @@ describe('a connection that impersonates a server', () => {
 
 it('survives a listener that replies with garbage', async () => {
   const pair = await pairOf({ reconnectMinMs: 1 });
-  let visits = 0;
-  const server = await listening((socket) => {
-    visits++;
+  let connectionCount = 0;
+  const server = await startRawServer((socket) => {
+    connectionCount++;
     socket.on('error', () => {});
     socket.resume();
-    socket.end(randomBytes(5_000, visits));
+    socket.end(randomBytes(5_000, connectionCount));
   }, pair.ports.b);
-  onTestFinished(() => closed(server));
+  onTestFinished(() => closeRawServer(server));
   await opened(pair.a, pair.options('a'));
-  const answers: string[] = [];
-  await eventually(() => visits > 5, 'it dials again and again');
-  pair.a.forward('b', 1).request(asked('command'), ({ type }) => answers.push(type));
-  await eventually(() => answers.length > 0, 'a request is answered');
-  expect(answers).toEqual(['notDone']);
+  const responseTypes: string[] = [];
+  await eventually(() => connectionCount > 5, 'it dials again and again');
+  pair.a.forward('b', 1).request(asked('command'), ({ type }) => responseTypes.push(type));
+  await eventually(() => responseTypes.length > 0, 'a request is answered');
+  expect(responseTypes).toEqual(['notDone']);
 });

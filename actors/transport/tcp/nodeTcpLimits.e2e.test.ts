@@ -10,7 +10,7 @@ import {
 } from '../../../testing/contracts/transportPair.js';
 import type { ForwardAnswer } from '../transport.js';
 import { noticesOf, pairOf, reasonsOf } from './nodeTcpPair.fixture.js';
-import { muteServer } from './nodeTcpStranger.fixture.js';
+import { startSilentServer } from './nodeTcpStranger.fixture.js';
 
 function bigMessage(bytes: number): Message {
   const positions = { index: 41, term: 1, stampMs: 0, sessionId: 0, sequence: 0 };
@@ -23,19 +23,19 @@ describe('limits', () => {
     const pair = await pairOf({ queueBytesMax: 100_000, silenceMs: 60_000 });
     const notices = noticesOf(pair.a);
     let largestTerm = 0;
-    const mute = await muteServer(pair, (body) => {
+    const silentServer = await startSilentServer(pair, (body) => {
       largestTerm = Math.max(
         largestTerm,
         new DataView(body.buffer, body.byteOffset).getUint32(6, true),
       );
     });
     await opened(pair.a, pair.options('a'));
-    await eventually(() => mute.sockets.length === 1, 'a is connected');
+    await eventually(() => silentServer.sockets.length === 1, 'a is connected');
     await eventually(() => {
       pair.a.send('b', 0, heartbeat('a', 1));
       return largestTerm === 1;
     }, 'the first message arrives');
-    mute.sockets[0]!.pause();
+    silentServer.sockets[0]!.pause();
     const big = bigMessage(60_000);
     const before = process.memoryUsage().arrayBuffers;
     await eventually(() => {
@@ -45,7 +45,7 @@ describe('limits', () => {
     for (let i = 0; i < 10_000; i++) pair.a.send('b', 0, big);
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(50_000_000);
     expect(reasonsOf(notices).match(/dropped/g)).toHaveLength(1);
-    mute.sockets[0]!.resume();
+    silentServer.sockets[0]!.resume();
     await eventually(() => {
       pair.a.send('b', 0, heartbeat('a', 77));
       return largestTerm === 77;
@@ -75,12 +75,14 @@ describe('limits', () => {
     await openPair(pair);
     pair.b.forwarded$.subscribe(() => {});
     const stream = pair.a.forward('b', 1);
-    const answers: ForwardAnswer[] = [];
-    const ask = (bytes: number) =>
-      stream.request(asked('command', new Uint8Array(bytes)), (answer) => answers.push(answer));
-    for (const bytes of [20_000, 10, 10]) ask(bytes);
-    await eventually(() => answers.length === 2, 'two are answered');
-    expect(answers).toEqual([
+    const responses: ForwardAnswer[] = [];
+    const sendCommand = (bytes: number) =>
+      stream.request(asked('command', new Uint8Array(bytes)), (response) =>
+        responses.push(response),
+      );
+    for (const bytes of [20_000, 10, 10]) sendCommand(bytes);
+    await eventually(() => responses.length === 2, 'two are answered');
+    expect(responses).toEqual([
       { type: 'notDone', reason: 'a request of 20000 bytes exceeds the message limit of 10000' },
       { type: 'notDone', reason: 'overloaded' },
     ]);
@@ -92,11 +94,11 @@ describe('limits', () => {
     pair.b.forwarded$.subscribe((request) =>
       request.answer({ type: 'done', index: 1, bytes: new Uint8Array(20_000) }),
     );
-    const answers: ForwardAnswer[] = [];
-    pair.a.forward('b', 1).request(asked('query'), (answer) => answers.push(answer));
-    await eventually(() => answers.length > 0, 'the response arrives');
+    const responses: ForwardAnswer[] = [];
+    pair.a.forward('b', 1).request(asked('query'), (response) => responses.push(response));
+    await eventually(() => responses.length > 0, 'the response arrives');
     const reason = 'the response exceeds the message limit of 10000 bytes';
-    expect(answers).toEqual([{ type: 'unknown', reason }]);
+    expect(responses).toEqual([{ type: 'unknown', reason }]);
   });
 
   it('deliver all responses when they exceed the send queue limit', async () => {
@@ -108,13 +110,13 @@ describe('limits', () => {
       request.answer({ type: 'done', index: 1, bytes: new Uint8Array(50_000) });
     });
     const stream = pair.a.forward('b', 1);
-    let answered = 0;
+    let doneCount = 0;
     const count = 1_500;
     for (let i = 0; i < count; i++)
       stream.request(asked('query', new Uint8Array(10)), ({ type }) => {
-        if (type === 'done') answered++;
+        if (type === 'done') doneCount++;
       });
-    await eventually(() => answered === count, 'all are answered all the same');
+    await eventually(() => doneCount === count, 'all are answered all the same');
     expect(arrived).toBe(count);
   });
 });

@@ -71,7 +71,7 @@ export interface ConnectionLimits {
 }
 
 /** Limits for one kind of request connection. */
-export interface RequestLimits {
+export interface RequestConnectionLimits {
   readonly requestsMax: number;
   readonly connectionsMax: number;
 }
@@ -83,8 +83,8 @@ export interface TcpLimits extends ConnectionLimits {
   readonly silenceMs: number;
   readonly strangersMax: number;
   readonly watchesMax: number;
-  readonly forward: RequestLimits;
-  readonly client: RequestLimits & {
+  readonly forward: RequestConnectionLimits;
+  readonly client: RequestConnectionLimits & {
     readonly queueBytesMax: number;
     readonly unfinishedBytesMax: number;
   };

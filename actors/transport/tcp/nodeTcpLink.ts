@@ -9,147 +9,148 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { Message } from '../../../machines/messages.js';
 import { encodeMessage, largePayloadOf } from '../../wire/wire.js';
 import type { Address } from '../address.js';
-import { refusesUs } from '../refusals.js';
-import type { Connection } from './nodeTcpConnection.js';
-import type { TcpStation } from './nodeTcpContext.js';
-import { introduce } from './nodeTcpHandshake.js';
+import { peerRejectionPrefix } from '../refusals.js';
+import type { TcpConnection } from './nodeTcpConnection.js';
+import type { TcpContext } from './nodeTcpContext.js';
+import { runDialerHandshake } from './nodeTcpHandshake.js';
 
 /** A gap between sends longer than this fraction of `silenceMs` restarts the silence timeout. */
-const rowGap = 0.2;
+const sendGapFraction = 0.2;
 
 /** The candidate addresses of a server. After a failed dial, the next one is tried. */
-export type Places = readonly [Address, ...Address[]];
+export type CandidateAddresses = readonly [Address, ...Address[]];
 
 /** Sends messages to one server, and keeps reconnecting until it is closed. */
 export class TcpLink {
-  readonly #station: TcpStation;
+  readonly #context: TcpContext;
   readonly #to: ServerId;
-  #places: Places;
+  #addresses: CandidateAddresses;
   /** Index of the address being dialed. */
-  #place = 0;
+  #addressIndex = 0;
   /** The connection, whether dialing or established. Undefined during backoff. */
-  #connection: Connection | undefined;
-  #isUp = false;
+  #connection: TcpConnection | undefined;
+  #isEstablished = false;
   /** Whether a message from the server has arrived since this connection was established. */
-  #isProven = false;
-  #retry: NodeJS.Timeout | undefined;
-  #backOffMs: number;
+  #hasReceived = false;
+  #retryTimer: NodeJS.Timeout | undefined;
+  #backoffMs: number;
   /** Start of the current run of sends without a message from the server, in ms. */
-  #unheardSinceMs: number | undefined;
-  #sentMs = 0;
+  #silentSinceMs: number | undefined;
+  #lastSendMs = 0;
 
-  constructor(station: TcpStation, to: ServerId, places: Places) {
-    this.#station = station;
+  constructor(context: TcpContext, to: ServerId, addresses: CandidateAddresses) {
+    this.#context = context;
     this.#to = to;
-    this.#places = places;
-    this.#backOffMs = station.limits.reconnectMinMs;
+    this.#addresses = addresses;
+    this.#backoffMs = context.limits.reconnectMinMs;
     this.#dial();
   }
 
   /** The address currently in use. */
   get address(): Address {
-    return this.#places[this.#place]!;
+    return this.#addresses[this.#addressIndex]!;
   }
 
   /** Sends a message at the end of this tick, or drops it. */
   send(message: Message): void {
     const connection = this.#connection;
-    if (connection === undefined || this.#isStale(connection)) return;
-    const { queueBytesMax, messageBytesMax } = this.#station.limits;
-    const isOvertaking = isUrgent(message, connection.waitingStandsOn);
+    if (connection === undefined || this.#closeIfSilent(connection)) return;
+    const { queueBytesMax, messageBytesMax } = this.#context.limits;
+    const isOvertaking = isUrgent(message, connection.oldestQueuedTag);
     const bytesAhead = isOvertaking ? connection.urgentBytes : connection.unsentBytes;
     if (bytesAhead > queueBytesMax)
-      return this.#complain(
+      return this.#reportError(
         `more than ${queueBytesMax} bytes are queued for it; messages are dropped`,
       );
     const writer = isOvertaking
       ? connection.beginUrgentFrame()
-      : connection.beginFrame(standsOn(message));
-    const long = largePayloadOf(message);
-    encodeMessage(writer, message, long === undefined);
-    const isSent = long === undefined ? connection.endFrame() : connection.endLongFrame(long);
+      : connection.beginFrame(prerequisiteIndex(message));
+    const payload = largePayloadOf(message);
+    encodeMessage(writer, message, payload === undefined);
+    const isSent = payload === undefined ? connection.endFrame() : connection.endLongFrame(payload);
     if (!isSent)
-      this.#complain(
+      this.#reportError(
         `a message of more than ${messageBytesMax} bytes was dropped; raise messageBytesMax`,
       );
   }
 
   /** Records that a message from the server arrived. */
-  heard(): void {
-    this.#unheardSinceMs = undefined;
-    if (!this.#isUp || this.#isProven) return;
-    this.#isProven = true;
-    this.#station.refusals.forget(this.#to);
+  markAlive(): void {
+    this.#silentSinceMs = undefined;
+    if (!this.#isEstablished || this.#hasReceived) return;
+    this.#hasReceived = true;
+    this.#context.errorReporter.forget(this.#to);
   }
 
   /**
    * Updates the addresses. Redials, dropping unsent data, if the preferred address has changed or
    * the current one was removed.
    */
-  moveTo(places: Places): void {
-    const place = places.findIndex((one) => isSame(one, this.address));
-    const isFirstSame = isSame(places[0], this.#places[0]);
-    this.#places = places;
-    this.#place = isFirstSame ? Math.max(0, place) : 0;
-    if (isFirstSame && place >= 0) return;
-    this.#backOffMs = this.#station.limits.reconnectMinMs;
+  setAddresses(addresses: CandidateAddresses): void {
+    const addressIndex = addresses.findIndex((candidate) => isSameAddress(candidate, this.address));
+    const isPreferredUnchanged = isSameAddress(addresses[0], this.#addresses[0]);
+    this.#addresses = addresses;
+    this.#addressIndex = isPreferredUnchanged ? Math.max(0, addressIndex) : 0;
+    if (isPreferredUnchanged && addressIndex >= 0) return;
+    this.#backoffMs = this.#context.limits.reconnectMinMs;
     this.close();
     this.#dial();
   }
 
   /** Skips the remaining backoff, because the server has just connected to this one. */
-  hurry(): void {
-    if (this.#retry === undefined) return;
-    clearTimeout(this.#retry);
+  redialNow(): void {
+    if (this.#retryTimer === undefined) return;
+    clearTimeout(this.#retryTimer);
     this.#dial();
   }
 
   /** Closes the connection and stops redialing. */
   close(): void {
-    clearTimeout(this.#retry);
-    this.#retry = undefined;
+    clearTimeout(this.#retryTimer);
+    this.#retryTimer = undefined;
     const connection = this.#connection;
     this.#connection = undefined;
-    this.#isUp = false;
-    this.#isProven = false;
+    this.#isEstablished = false;
+    this.#hasReceived = false;
     connection?.close('closed');
   }
 
   #dial(): void {
-    this.#retry = undefined;
-    this.#unheardSinceMs = undefined;
-    const { handshake, limits } = this.#station;
-    const dialed = this.#station.dial(this.address, this.#to);
-    const { connection } = dialed;
+    this.#retryTimer = undefined;
+    this.#silentSinceMs = undefined;
+    const { handshake, limits } = this.#context;
+    const outgoing = this.#context.dial(this.address, this.#to);
+    const { connection } = outgoing;
     this.#connection = connection;
-    const introduction = handshake.introduction('raft', this.#to);
-    introduce(dialed, introduction, limits.handshakeMs, (objection) => {
-      if (objection !== undefined) return this.#lost(connection, objection);
-      this.#isUp = true;
-      this.#backOffMs = this.#station.limits.reconnectMinMs;
-      connection.user = {
-        frame: () => connection.close('it sent a frame on a send-only connection'),
-        ended: (reason) => this.#lost(connection, reason),
+    const dialer = handshake.dialerHandshake('raft', this.#to);
+    runDialerHandshake(outgoing, dialer, limits.handshakeMs, (rejection) => {
+      if (rejection !== undefined) return this.#onConnectionLost(connection, rejection);
+      this.#isEstablished = true;
+      this.#backoffMs = this.#context.limits.reconnectMinMs;
+      connection.handler = {
+        onMessage: () => connection.close('it sent a frame on a send-only connection'),
+        onEnd: (reason) => this.#onConnectionLost(connection, reason),
       };
     });
   }
 
-  #lost(connection: Connection, reason: string): void {
+  #onConnectionLost(connection: TcpConnection, reason: string): void {
     if (connection !== this.#connection) return;
     const { host, port } = this.address;
-    if (!this.#isUp) this.#place = (this.#place + 1) % this.#places.length;
-    const what = this.#isUp ? 'lost the connection to' : 'cannot connect to';
+    if (!this.#isEstablished)
+      this.#addressIndex = (this.#addressIndex + 1) % this.#addresses.length;
+    const problem = this.#isEstablished ? 'lost the connection to' : 'cannot connect to';
     this.#connection = undefined;
-    this.#isUp = false;
-    this.#isProven = false;
+    this.#isEstablished = false;
+    this.#hasReceived = false;
     // Report a rejection verbatim, so that it is deduplicated against the same local reason.
-    const isRefusal = reason.startsWith(refusesUs);
-    this.#complain(isRefusal ? reason : `${what} ${host}:${port}: ${reason}; trying again`);
-    const { reconnectMinMs, reconnectMaxMs } = this.#station.limits;
+    const isRejection = reason.startsWith(peerRejectionPrefix);
+    this.#reportError(isRejection ? reason : `${problem} ${host}:${port}: ${reason}; trying again`);
+    const { reconnectMinMs, reconnectMaxMs } = this.#context.limits;
     // Jitter keeps servers that disconnected at the same time from redialing in lockstep.
-    const waitMs = reconnectMinMs + Math.random() * (this.#backOffMs - reconnectMinMs);
-    this.#backOffMs = Math.min(reconnectMaxMs, this.#backOffMs * 2);
-    this.#retry = setTimeout(() => this.#dial(), waitMs);
+    const waitMs = reconnectMinMs + Math.random() * (this.#backoffMs - reconnectMinMs);
+    this.#backoffMs = Math.min(reconnectMaxMs, this.#backoffMs * 2);
+    this.#retryTimer = setTimeout(() => this.#dial(), waitMs);
   }
 
   /**
@@ -157,30 +158,30 @@ export class TcpLink {
    * for `silenceMs`. A cut cable or a power failure closes no socket, and TCP's retransmission
    * backoff would last for minutes after the server is back.
    */
-  #isStale(connection: Connection): boolean {
-    if (!this.#isUp) return false;
-    const { silenceMs } = this.#station.limits;
+  #closeIfSilent(connection: TcpConnection): boolean {
+    if (!this.#isEstablished) return false;
+    const { silenceMs } = this.#context.limits;
     const nowMs = performance.now();
     // Some messages get no response, such as ignored vote requests, so only a run of them counts.
-    const isRow = nowMs - this.#sentMs < silenceMs * rowGap;
-    if (!isRow || this.#unheardSinceMs === undefined) this.#unheardSinceMs = nowMs;
-    this.#sentMs = nowMs;
-    if (nowMs - this.#unheardSinceMs < silenceMs) return false;
+    const isContinuous = nowMs - this.#lastSendMs < silenceMs * sendGapFraction;
+    if (!isContinuous || this.#silentSinceMs === undefined) this.#silentSinceMs = nowMs;
+    this.#lastSendMs = nowMs;
+    if (nowMs - this.#silentSinceMs < silenceMs) return false;
     connection.close(`no message received for ${silenceMs} ms`);
     return true;
   }
 
-  #complain(reason: string): void {
-    this.#station.refusals.add(this.#to, reason);
+  #reportError(reason: string): void {
+    this.#context.errorReporter.add(this.#to, reason);
   }
 }
 
-function isSame(one: Address, other: Address): boolean {
-  return one.host === other.host && one.port === other.port;
+function isSameAddress(a: Address, b: Address): boolean {
+  return a.host === b.host && a.port === b.port;
 }
 
 /** Returns the log index that the receiver must have reached for `message` to be useful. */
-function standsOn(message: Message): number {
+function prerequisiteIndex(message: Message): number {
   if (message.type === 'AppendEntriesRequest') return message.prevLogIndex;
   return message.type === 'InstallSnapshotRequest' ? message.base.index : 0;
 }
@@ -189,8 +190,8 @@ function standsOn(message: Message): number {
  * Whether a message may overtake queued entries and snapshot chunks. A heartbeat must not overtake
  * entries that it depends on: it would be rejected, and the entries resent.
  */
-function isUrgent(message: Message, waitingStandsOn: number): boolean {
+function isUrgent(message: Message, oldestQueuedIndex: number): boolean {
   if (message.type === 'InstallSnapshotRequest') return false;
   if (message.type !== 'AppendEntriesRequest') return true;
-  return message.entries.length === 0 && message.prevLogIndex <= waitingStandsOn;
+  return message.entries.length === 0 && message.prevLogIndex <= oldestQueuedIndex;
 }

@@ -3,24 +3,24 @@
  * them from time to time.
  */
 import type { ServerId } from '../../../machines/entry.js';
-import { type Address, notAnAddress, parseAddress } from '../address.js';
-import type { TcpStation } from './nodeTcpContext.js';
+import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
+import type { TcpContext } from './nodeTcpContext.js';
 import { TcpLink } from './nodeTcpLink.js';
 
 /** Returns an error message if the address must not be dialed. */
-export type AddressFlaw = (whose: string, address: Address) => string | undefined;
+export type AddressValidator = (label: string, address: Address) => string | undefined;
 
 /** The links of one transport, by server id. Kept in sync with the membership. */
 export class TcpLinks {
-  readonly #station: TcpStation;
+  readonly #context: TcpContext;
   readonly #ownId: ServerId;
-  readonly #flawOf: AddressFlaw;
+  readonly #validateAddress: AddressValidator;
   readonly #links = new Map<ServerId, TcpLink>();
 
-  constructor(station: TcpStation, ownId: ServerId, flawOf: AddressFlaw) {
-    this.#station = station;
+  constructor(context: TcpContext, ownId: ServerId, validateAddress: AddressValidator) {
+    this.#context = context;
     this.#ownId = ownId;
-    this.#flawOf = flawOf;
+    this.#validateAddress = validateAddress;
   }
 
   get(id: ServerId): TcpLink | undefined {
@@ -31,22 +31,22 @@ export class TcpLinks {
    * Disconnects servers that are no longer allowed, and dials new members and changed addresses.
    * Other links are untouched.
    */
-  follow(): void {
-    const { known } = this.#station.handshake;
-    for (const id of new Set([...this.#links.keys(), ...this.#station.peers()])) {
-      if (known.mayStay(id)) continue;
+  reconcile(): void {
+    const { knownServers } = this.#context.handshake;
+    for (const id of new Set([...this.#links.keys(), ...this.#context.peers()])) {
+      if (knownServers.isAllowed(id)) continue;
       this.#links.get(id)?.close();
       this.#links.delete(id);
-      this.#station.part(id);
+      this.#context.disconnect(id);
     }
-    for (const id of known.servers) this.#reach(id);
+    for (const id of knownServers.servers) this.#ensureLink(id);
   }
 
   /** Called when a server has connected to this one: updates its address and skips any backoff. */
-  calledBy(id: ServerId): TcpLink | undefined {
-    this.#reach(id);
+  onIncomingConnection(id: ServerId): TcpLink | undefined {
+    this.#ensureLink(id);
     const link = this.#links.get(id);
-    link?.hurry();
+    link?.redialNow();
     return link;
   }
 
@@ -55,23 +55,29 @@ export class TcpLinks {
     this.#links.clear();
   }
 
-  #reach(id: ServerId): void {
+  #ensureLink(id: ServerId): void {
     if (id === this.#ownId) return;
-    const places = this.#station.handshake.known.addressesOf(id);
-    const [first, ...others] = places.flatMap((text) => this.#checked(id, text) ?? []);
-    if (first === undefined) return;
+    const addresses = this.#context.handshake.knownServers.addressesOf(id);
+    const [preferred, ...fallbacks] = addresses.flatMap(
+      (text) => this.#parseDialable(id, text) ?? [],
+    );
+    if (preferred === undefined) return;
     const link = this.#links.get(id);
-    if (link === undefined) this.#links.set(id, new TcpLink(this.#station, id, [first, ...others]));
-    else link.moveTo([first, ...others]);
+    if (link === undefined)
+      this.#links.set(id, new TcpLink(this.#context, id, [preferred, ...fallbacks]));
+    else link.setAddresses([preferred, ...fallbacks]);
   }
 
   /** Parses and validates an address. Reports an invalid one, and returns undefined for it. */
-  #checked(id: ServerId, text: string): Address | undefined {
-    const whose = `of server ${id}`;
+  #parseDialable(id: ServerId, text: string): Address | undefined {
+    const label = `of server ${id}`;
     const address = parseAddress(text);
-    const flaw = address === undefined ? notAnAddress(whose, text) : this.#flawOf(whose, address);
-    if (flaw === undefined) return address;
-    this.#station.refusals.add(id, flaw);
+    const error =
+      address === undefined
+        ? invalidAddressMessage(label, text)
+        : this.#validateAddress(label, address);
+    if (error === undefined) return address;
+    this.#context.errorReporter.add(id, error);
     return undefined;
   }
 }

@@ -11,46 +11,47 @@ import {
 import type { ServerId } from '../../../machines/entry.js';
 import { type Address, isLoopback } from '../address.js';
 import type { ConnectionKind, Hello } from '../handshakeFormat.js';
-import { nothingProven, type Proof } from '../handshakeProof.js';
-import { Connection } from './nodeTcpConnection.js';
-import type { TcpStation } from './nodeTcpContext.js';
-import { connectionError, listenError } from './nodeTcpError.js';
-import { receive, type Visit } from './nodeTcpHandshake.js';
-import { TcpStrangers } from './nodeTcpStrangers.js';
+import { type PeerIdentity, plainTextIdentity } from '../handshakeProof.js';
+import { TcpConnection } from './nodeTcpConnection.js';
+import type { TcpContext } from './nodeTcpContext.js';
+import { describeSocketError, listenError } from './nodeTcpError.js';
+import { type IncomingHandshake, runListenerHandshake } from './nodeTcpHandshake.js';
+import { UnauthenticatedSockets } from './nodeTcpStrangers.js';
 
 /** The handlers of accepted connections, by connection kind. */
-export type Visitors = Readonly<
-  Record<ConnectionKind, (connection: Connection, from: ServerId) => void>
+export type ConnectionAcceptors = Readonly<
+  Record<ConnectionKind, (connection: TcpConnection, from: ServerId) => void>
 >;
 
 /** Accepts connections, and passes on those whose handshake succeeds. */
 export class TcpListener {
-  readonly #station: TcpStation;
-  readonly #visitors: Visitors;
+  readonly #context: TcpContext;
+  readonly #acceptors: ConnectionAcceptors;
   readonly #server: Server;
-  readonly #strangers: TcpStrangers;
-  readonly #open: Record<ConnectionKind, number> = { raft: 0, forward: 0, client: 0 };
+  readonly #unauthenticated: UnauthenticatedSockets;
+  readonly #openCounts: Record<ConnectionKind, number> = { raft: 0, forward: 0, client: 0 };
 
-  constructor(station: TcpStation, visitors: Visitors) {
-    this.#station = station;
-    this.#visitors = visitors;
-    const { strangersMax } = station.limits;
-    this.#strangers = new TcpStrangers(strangersMax, () =>
-      this.#complain(
+  constructor(context: TcpContext, acceptors: ConnectionAcceptors) {
+    this.#context = context;
+    this.#acceptors = acceptors;
+    const { strangersMax } = context.limits;
+    this.#unauthenticated = new UnauthenticatedSockets(strangersMax, () =>
+      this.#reportError(
         `${strangersMax} connections have not finished their handshake; closing the oldest`,
       ),
     );
-    this.#server = station.credentials === undefined ? this.#plainServer() : this.#tlsServer();
+    this.#server =
+      context.credentials === undefined ? this.#createPlainServer() : this.#createTlsServer();
   }
 
   /** Starts listening. Calls back once, with a one-line error on failure. */
   open(address: Address, done: (error: Error | undefined) => void): void {
     const server = this.#server;
-    const failed = (error: NodeJS.ErrnoException) => done(listenError(error, address));
-    server.once('error', failed);
+    const onListenError = (error: NodeJS.ErrnoException) => done(listenError(error, address));
+    server.once('error', onListenError);
     server.listen({ host: address.host, port: address.port }, () => {
-      server.off('error', failed);
-      server.on('error', (error) => this.#complain(error.message));
+      server.off('error', onListenError);
+      server.on('error', (error) => this.#reportError(error.message));
       done(undefined);
     });
   }
@@ -61,75 +62,85 @@ export class TcpListener {
     else done();
   }
 
-  #plainServer(): Server {
+  #createPlainServer(): Server {
     return createServer((socket) => {
-      this.#strangers.add(socket);
+      this.#unauthenticated.add(socket);
       const host = (socket.remoteAddress ?? '').replace(/^::ffff:/u, '');
-      this.#welcome(socket, { ...nothingProven, isLocal: isLoopback({ host, port: 0 }) });
+      this.#startHandshake(socket, {
+        ...plainTextIdentity,
+        isLocal: isLoopback({ host, port: 0 }),
+      });
     });
   }
 
-  #tlsServer(): Server {
-    const credentials = this.#station.credentials!;
-    const handshakeTimeout = this.#station.limits.handshakeMs;
+  #createTlsServer(): Server {
+    const credentials = this.#context.credentials!;
+    const handshakeTimeout = this.#context.limits.handshakeMs;
     const server: TlsServer = createTlsServer(
       { ...credentials.listenOptions(), handshakeTimeout },
-      (socket) => this.#welcome(socket, credentials.proofOf(socket)),
+      (socket) => this.#startHandshake(socket, credentials.identify(socket)),
     );
-    let { edition } = credentials;
+    let { generation } = credentials;
     // Runs before the TLS server's own listener, so this connection gets renewed certificates.
     server.prependListener('connection', (socket) => {
       socket.on('error', () => {});
-      this.#station.keep(socket);
-      this.#strangers.add(socket);
-      credentials.renew();
-      if (credentials.edition === edition) return;
-      edition = credentials.edition;
+      this.#context.track(socket);
+      this.#unauthenticated.add(socket);
+      credentials.reloadIfDue();
+      if (credentials.generation === generation) return;
+      generation = credentials.generation;
       server.setSecureContext(credentials.listenOptions());
     });
     server.on('tlsClientError', (error, socket: TLSSocket) => {
       const from = socket.remoteAddress ?? 'an unknown address';
-      this.#station.refusals.add(from, connectionError(error));
+      this.#context.errorReporter.add(from, describeSocketError(error));
       socket.destroy();
     });
     return server;
   }
 
-  #welcome(socket: Socket, proof: Proof): void {
-    const { messageBytesMax } = this.#station.limits;
-    const connection = new Connection(socket, messageBytesMax);
-    this.#station.keep(socket, connection);
+  #startHandshake(socket: Socket, peerIdentity: PeerIdentity): void {
+    const { messageBytesMax } = this.#context.limits;
+    const connection = new TcpConnection(socket, messageBytesMax);
+    this.#context.track(socket, connection);
     const { remoteHost } = connection;
-    const isFull = (hello: Hello) => this.#isFull(hello);
-    receive(connection, this.#station, proof, isFull, ({ hello, objection }: Visit) => {
-      const { refusals, handshake } = this.#station;
-      if (hello !== undefined && objection === undefined)
-        return this.#admit(socket, connection, hello);
-      // Do not attribute the error to a claimed server id if the certificate is invalid.
-      const name = proof.flaw === undefined ? hello?.serverId : undefined;
-      const isKnown = name !== undefined && handshake.known.addressesOf(name).length > 0;
-      refusals.add(isKnown ? name : remoteHost, objection!);
-    });
+    const checkCapacity = (hello: Hello) => this.#checkCapacity(hello);
+    runListenerHandshake(
+      connection,
+      this.#context,
+      peerIdentity,
+      checkCapacity,
+      ({ hello, rejection }: IncomingHandshake) => {
+        const { errorReporter, handshake } = this.#context;
+        if (hello !== undefined && rejection === undefined)
+          return this.#admit(socket, connection, hello);
+        // Do not attribute the error to a claimed server id if the certificate is invalid.
+        const claimedId = peerIdentity.certificateError === undefined ? hello?.serverId : undefined;
+        const isKnown =
+          claimedId !== undefined && handshake.knownServers.addressesOf(claimedId).length > 0;
+        errorReporter.add(isKnown ? claimedId : remoteHost, rejection!);
+      },
+    );
   }
 
-  #admit(socket: Socket, connection: Connection, { kind, serverId }: Hello): void {
+  #admit(socket: Socket, connection: TcpConnection, { kind, serverId }: Hello): void {
     if (kind !== 'client') connection.peer = serverId;
-    this.#strangers.remove(socket);
-    this.#open[kind]++;
-    socket.once('close', () => this.#open[kind]--);
-    this.#visitors[kind](connection, serverId);
+    this.#unauthenticated.remove(socket);
+    this.#openCounts[kind]++;
+    socket.once('close', () => this.#openCounts[kind]--);
+    this.#acceptors[kind](connection, serverId);
   }
 
   /** Raft connections are not limited, since a server's new connection replaces its old one. */
-  #isFull({ kind }: Hello): string | undefined {
+  #checkCapacity({ kind }: Hello): string | undefined {
     if (kind === 'raft') return undefined;
-    const { connectionsMax } = this.#station.limits[kind];
-    return this.#open[kind] < connectionsMax
+    const { connectionsMax } = this.#context.limits[kind];
+    return this.#openCounts[kind] < connectionsMax
       ? undefined
       : `${connectionsMax} ${kind} connections are open, which is the limit; try another server`;
   }
 
-  #complain(reason: string): void {
-    this.#station.refusals.add('the listener', reason);
+  #reportError(reason: string): void {
+    this.#context.errorReporter.add('the listener', reason);
   }
 }

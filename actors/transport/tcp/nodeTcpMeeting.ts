@@ -4,33 +4,33 @@
 import type { ServerId } from '../../../machines/entry.js';
 import type { Address } from '../address.js';
 import type { Newcomer, Transport } from '../transport.js';
-import type { TcpStation } from './nodeTcpContext.js';
-import { introduce } from './nodeTcpHandshake.js';
+import type { TcpContext } from './nodeTcpContext.js';
+import { runDialerHandshake } from './nodeTcpHandshake.js';
 
 /** The callback of `Transport.meet`. */
-export type MeetingDone = Parameters<NonNullable<Transport['meet']>>[2];
+export type ProbeCallback = Parameters<NonNullable<Transport['meet']>>[2];
 
 /** Shakes hands with a server that is to be added, and disconnects. Calls back once. */
-export function meetServer(
-  station: TcpStation,
+export function probeJoiningServer(
+  context: TcpContext,
   serverId: ServerId,
   address: Address,
-  done: MeetingDone,
+  done: ProbeCallback,
 ): void {
-  let met: Newcomer | undefined;
-  const introduction = station.handshake.firstMeeting(serverId, (newcomer) => {
-    met = newcomer;
+  let joiningInfo: Newcomer | undefined;
+  const dialer = context.handshake.joinHandshake(serverId, (info) => {
+    joiningInfo = info;
   });
-  const dialed = station.dial(address);
-  introduce(dialed, introduction, station.limits.handshakeMs, (objection) => {
-    dialed.connection.user = { frame: () => {}, ended: () => {} };
-    dialed.connection.close('met');
-    if (objection === undefined) done(undefined, met);
-    else done(new Error(isCode(objection) ? `it does not answer: ${objection}` : objection));
+  const outgoing = context.dial(address);
+  runDialerHandshake(outgoing, dialer, context.limits.handshakeMs, (rejection) => {
+    outgoing.connection.handler = { onMessage: () => {}, onEnd: () => {} };
+    outgoing.connection.close('met');
+    if (rejection === undefined) done(undefined, joiningInfo);
+    else done(new Error(isErrorCode(rejection) ? `it does not answer: ${rejection}` : rejection));
   });
 }
 
 /** Whether `text` is a system error code, such as ECONNREFUSED. */
-function isCode(text: string): boolean {
+function isErrorCode(text: string): boolean {
   return /^[A-Z_]+$/u.test(text);
 }

@@ -11,8 +11,8 @@ import { tcpTransport } from './nodeTcpTransport.js';
 export const loopback = '127.0.0.1';
 
 /** Starts a plain TCP server, and resolves once it is listening. */
-export function listening(welcome: (socket: Socket) => void, port = 0): Promise<Server> {
-  const server = createServer(welcome);
+export function startRawServer(onConnection: (socket: Socket) => void, port = 0): Promise<Server> {
+  const server = createServer(onConnection);
   return new Promise((resolve) => server.listen(port, loopback, () => resolve(server)));
 }
 
@@ -22,7 +22,7 @@ export function portOf(server: Server): number {
 }
 
 /** Stops a plain TCP server. The caller must destroy its sockets. */
-export function closed(server: Server): Promise<void> {
+export function closeRawServer(server: Server): Promise<void> {
   return new Promise((resolve) => server.close(() => resolve()));
 }
 
@@ -30,22 +30,22 @@ export function closed(server: Server): Promise<void> {
 export interface TcpPair extends TransportPair {
   readonly ports: { readonly a: number; readonly b: number };
   /** Creates an additional transport, which is closed with the pair. */
-  readonly another: (options?: TcpOptions) => Transport;
+  readonly createTransport: (options?: TcpOptions) => Transport;
 }
 
 /** Creates two transports on free ports. */
 export async function tcpPair(a: TcpOptions = {}, b: TcpOptions = a): Promise<TcpPair> {
   const [portA, portB] = (await freePorts(2)) as [number, number];
   const servers = { a: `${loopback}:${portA}`, b: `${loopback}:${portB}` };
-  const made = [tcpTransport(a), tcpTransport(b)] as const;
-  const all: Transport[] = [...made];
+  const pair = [tcpTransport(a), tcpTransport(b)] as const;
+  const transports: Transport[] = [...pair];
   return {
-    a: made[0],
-    b: made[1],
+    a: pair[0],
+    b: pair[1],
     ports: { a: portA, b: portB },
-    another(options) {
+    createTransport(options) {
       const transport = tcpTransport(options);
-      all.push(transport);
+      transports.push(transport);
       return transport;
     },
     options: (id): TransportOptions => ({
@@ -55,7 +55,7 @@ export async function tcpPair(a: TcpOptions = {}, b: TcpOptions = a): Promise<Tc
       servers,
       knownStores: {},
     }),
-    close: async () => void (await Promise.all(all.map(stopped))),
+    close: async () => void (await Promise.all(transports.map(stopped))),
   };
 }
 

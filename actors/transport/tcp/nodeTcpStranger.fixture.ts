@@ -10,7 +10,13 @@ import { ByteWriter } from '../../wire/bytes.js';
 import { beginFrame, endFrame, type FrameHandler, FrameReader } from '../../wire/frame.js';
 import { encodeHello, encodeReply, type Hello } from '../handshakeFormat.js';
 import type { TcpOptions } from './nodeTcpLimits.js';
-import { closed, listening, loopback, pairOf, type TcpPair } from './nodeTcpPair.fixture.js';
+import {
+  closeRawServer,
+  loopback,
+  pairOf,
+  startRawServer,
+  type TcpPair,
+} from './nodeTcpPair.fixture.js';
 import type { TlsOptions } from './nodeTls.js';
 
 /** Returns a frame whose body is produced by `write`. */
@@ -23,21 +29,21 @@ export function frame(write: (writer: ByteWriter) => void): Uint8Array {
 }
 
 /** Returns the hello frame that server b sends to server a, with `overrides` applied. */
-export function helloFrame(changes: Partial<Hello> = {}): Uint8Array {
+export function helloFrame(overrides: Partial<Hello> = {}): Uint8Array {
   const versions = { lowestVersion: 1, highestVersion: 1, recoveryEpoch: 0, featureLevel: 1 };
   const names = { clusterId: 'contract', serverId: 'b', storeId: 'store of b', receiverId: 'a' };
-  const unsaid = { token: '', founding: '', address: '', configurationIndex: 0, wallMs: 0 };
-  const hello: Hello = { ...versions, ...names, ...unsaid, kind: 'raft', ...changes };
+  const emptyFields = { token: '', founding: '', address: '', configurationIndex: 0, wallMs: 0 };
+  const hello: Hello = { ...versions, ...names, ...emptyFields, kind: 'raft', ...overrides };
   return frame((writer) => encodeHello(writer, hello));
 }
 
 /** A client that sends raw bytes and collects the frames that it receives. */
-export class Stranger {
+export class RawClient {
   readonly socket: Socket;
   readonly frames: Uint8Array[] = [];
   isClosed = false;
   /** Serial number of the server's certificate. */
-  peer: string | undefined;
+  serverSerialNumber: string | undefined;
 
   /** With `tls`, the server's certificate is not verified. */
   constructor(port: number, tls?: TlsOptions) {
@@ -46,7 +52,7 @@ export class Stranger {
     else {
       const socket = connectTls({ ...tls, port, host: loopback, rejectUnauthorized: false });
       socket.on('secureConnect', () => {
-        this.peer = socket.getPeerX509Certificate()?.serialNumber;
+        this.serverSerialNumber = socket.getPeerX509Certificate()?.serialNumber;
       });
       this.socket = socket;
     }
@@ -63,16 +69,16 @@ export class Stranger {
 }
 
 /** A server that completes handshakes and then sends nothing. */
-export interface MuteServer {
+export interface SilentServer {
   readonly server: Server;
   readonly sockets: Socket[];
 }
 
 /** Listens as server b, accepts every handshake, and then sends nothing. */
-export async function muteServer(
+export async function startSilentServer(
   pair: TcpPair,
   onFrame: FrameHandler = () => {},
-): Promise<MuteServer> {
+): Promise<SilentServer> {
   const sockets: Socket[] = [];
   const names = { serverId: 'b', storeId: 'store of b' };
   const reply = {
@@ -82,7 +88,7 @@ export async function muteServer(
     recoveryEpoch: 0,
     featureLevel: 1,
   } as const;
-  const server = await listening((socket) => {
+  const server = await startRawServer((socket) => {
     sockets.push(socket);
     const reader = new FrameReader();
     let isFirst = true;
@@ -97,13 +103,13 @@ export async function muteServer(
   }, pair.ports.b);
   onTestFinished(async () => {
     for (const socket of sockets) socket.destroy();
-    await closed(server);
+    await closeRawServer(server);
   });
   return { server, sockets };
 }
 
 /** Starts a TLS server that counts the bytes it receives. */
-export async function listeningWith(tls: TlsOptions, port: number): Promise<{ heard: number }> {
+export async function startTlsServer(tls: TlsOptions, port: number): Promise<{ heard: number }> {
   const listener = { heard: 0 };
   const sockets: Socket[] = [];
   const server = createTlsServer({ ...tls, rejectUnauthorized: false }, (socket) => {
@@ -117,13 +123,13 @@ export async function listeningWith(tls: TlsOptions, port: number): Promise<{ he
   await new Promise<void>((resolve) => server.listen(port, loopback, resolve));
   onTestFinished(async () => {
     for (const socket of sockets) socket.destroy();
-    await closed(server);
+    await closeRawServer(server);
   });
   return listener;
 }
 
 /** Returns a connected pair, and collects the rejection reasons of server a. */
-export async function talkingPair(
+export async function connectedPair(
   options: TcpOptions = {},
 ): Promise<TcpPair & { reasons: string[] }> {
   const pair = await pairOf(options);
@@ -137,8 +143,11 @@ export async function talkingPair(
 }
 
 /** Waits until the raw client is disconnected, and checks that the pair still communicates. */
-export async function closesAndTalksOn(pair: TcpPair, stranger: Stranger): Promise<void> {
-  await eventually(() => stranger.isClosed, 'the raw client is disconnected');
+export async function expectClosedAndPairHealthy(
+  pair: TcpPair,
+  rawClient: RawClient,
+): Promise<void> {
+  await eventually(() => rawClient.isClosed, 'the raw client is disconnected');
   await converse(pair.b, 'b', pair.a, 'a');
   await converse(pair.a, 'a', pair.b, 'b');
 }

@@ -8,37 +8,37 @@ import type { Socket } from 'node:net';
  * Connections that have not completed their handshake. At the limit the oldest is evicted, so that
  * many slow connections cannot lock servers out.
  */
-export class TcpStrangers {
+export class UnauthenticatedSockets {
   readonly #countMax: number;
-  readonly #crowded: () => void;
+  readonly #onEvict: () => void;
   /** Oldest first. Keyed by remote address and port, since a TLS connection has two sockets. */
   readonly #sockets = new Map<string, Socket>();
 
   /** `onEvict` is called for each evicted connection. */
-  constructor(countMax: number, crowded: () => void) {
+  constructor(countMax: number, onEvict: () => void) {
     this.#countMax = countMax;
-    this.#crowded = crowded;
+    this.#onEvict = onEvict;
   }
 
   add(socket: Socket): void {
-    const name = nameOf(socket);
-    this.#sockets.set(name, socket);
+    const key = socketKey(socket);
+    this.#sockets.set(key, socket);
     socket.once('close', () => {
-      if (this.#sockets.get(name) === socket) this.#sockets.delete(name);
+      if (this.#sockets.get(key) === socket) this.#sockets.delete(key);
     });
     if (this.#sockets.size <= this.#countMax) return;
     const [oldest] = this.#sockets.entries();
     this.#sockets.delete(oldest![0]);
     oldest![1].destroy();
-    this.#crowded();
+    this.#onEvict();
   }
 
   /** Stops tracking a connection whose handshake succeeded. */
   remove(socket: Socket): void {
-    this.#sockets.delete(nameOf(socket));
+    this.#sockets.delete(socketKey(socket));
   }
 }
 
-function nameOf({ remoteAddress, remotePort }: Socket): string {
+function socketKey({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

@@ -8,46 +8,46 @@ import {
 import { encodeMessage } from '../../wire/wire.js';
 import { encodeRequest } from '../forwardFormat.js';
 import {
-  closesAndTalksOn,
+  connectedPair,
+  expectClosedAndPairHealthy,
   frame,
   helloFrame,
+  RawClient,
   randomBytes,
-  Stranger,
-  talkingPair,
 } from './nodeTcpStranger.fixture.js';
 
 describe('a valid stream', () => {
   const message = (term: number) => frame((writer) => encodeMessage(writer, heartbeat('b', term)));
   const request = (term: number) =>
     frame((writer) => encodeRequest(writer, 1, term, asked('command', randomBytes(40, 3))));
-  const nobody = { serverId: '', storeId: '', receiverId: '' };
+  const anonymous = { serverId: '', storeId: '', receiverId: '' };
   const streams = {
     raft: [helloFrame(), message(3), message(4)],
     forward: [helloFrame({ kind: 'forward' }), request(3), request(3)],
-    client: [helloFrame({ kind: 'client', ...nobody }), request(0), request(0)],
+    client: [helloFrame({ kind: 'client', ...anonymous }), request(0), request(0)],
   } as const;
   const kinds = Object.keys(streams) as (keyof typeof streams)[];
 
   it.each(kinds)('of kind %s does no harm when it is truncated or corrupted', async (kind) => {
-    const pair = await talkingPair({ handshakeMs: 100 });
-    const whole = Uint8Array.from(streams[kind].flatMap((part) => [...part]));
-    const strangers: Stranger[] = [];
-    for (let at = 0; at < whole.length; at += 5) {
-      const cut = new Stranger(pair.ports.a);
-      cut.socket.end(whole.subarray(0, at));
-      const altered = new Stranger(pair.ports.a);
-      altered.socket.end(whole.with(at, whole[at]! ^ (1 << (at % 8))));
-      strangers.push(cut, altered);
+    const pair = await connectedPair({ handshakeMs: 100 });
+    const bytes = Uint8Array.from(streams[kind].flatMap((part) => [...part]));
+    const rawClients: RawClient[] = [];
+    for (let offset = 0; offset < bytes.length; offset += 5) {
+      const truncated = new RawClient(pair.ports.a);
+      truncated.socket.end(bytes.subarray(0, offset));
+      const altered = new RawClient(pair.ports.a);
+      altered.socket.end(bytes.with(offset, bytes[offset]! ^ (1 << (offset % 8))));
+      rawClients.push(truncated, altered);
     }
     await eventually(
-      () => strangers.every(({ isClosed }) => isClosed),
+      () => rawClients.every(({ isClosed }) => isClosed),
       'all connections are closed',
     );
     await converse(pair.b, 'b', pair.a, 'a');
     await converse(pair.a, 'a', pair.b, 'b');
   });
 
-  const wrong: readonly [string, readonly Uint8Array[]][] = [
+  const violations: readonly [string, readonly Uint8Array[]][] = [
     ['a second hello', [streams.raft[0], streams.raft[0]]],
     ['requests on a raft connection', [streams.raft[0], request(3)]],
     ['messages on a forward connection', [streams.forward[0], message(3)]],
@@ -59,17 +59,20 @@ describe('a valid stream', () => {
     ['an unknown frame kind', [streams.raft[0], Uint8Array.of(1, 0, 0, 3, 7)]],
     ['a final fragment of garbage', [streams.raft[0], Uint8Array.of(1, 0, 0, 2, 7)]],
   ];
-  it.each(wrong)('is closed with one error message after %s', async (_, parts) => {
-    const pair = await talkingPair();
-    const taken: unknown[] = [];
-    pair.a.forwarded$.subscribe((arrived) => taken.push(arrived));
-    pair.a.clients$.subscribe((arrived) => taken.push(arrived));
-    const stranger = new Stranger(pair.ports.a);
-    for (const part of parts) stranger.send(part);
-    await eventually(() => stranger.isClosed, 'the raw client is disconnected');
-    await eventually(() => pair.reasons.some((r) => r.includes('cannot be read')), 'a reports it');
+  it.each(violations)('is closed with one error message after %s', async (_, parts) => {
+    const pair = await connectedPair();
+    const emitted: unknown[] = [];
+    pair.a.forwarded$.subscribe((arrived) => emitted.push(arrived));
+    pair.a.clients$.subscribe((arrived) => emitted.push(arrived));
+    const rawClient = new RawClient(pair.ports.a);
+    for (const part of parts) rawClient.send(part);
+    await eventually(() => rawClient.isClosed, 'the raw client is disconnected');
+    await eventually(
+      () => pair.reasons.some((reason) => reason.includes('cannot be read')),
+      'a reports it',
+    );
     expect(pair.reasons.filter((reason) => reason.includes('cannot be read'))).toHaveLength(1);
-    expect(taken).toEqual([]);
-    await closesAndTalksOn(pair, stranger);
+    expect(emitted).toEqual([]);
+    await expectClosedAndPairHealthy(pair, rawClient);
   });
 });

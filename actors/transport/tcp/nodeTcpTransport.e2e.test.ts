@@ -10,20 +10,20 @@ import {
   stopped,
 } from '../../../testing/contracts/transportPair.js';
 import {
-  closed,
-  listening,
+  closeRawServer,
   loopback,
   noticesOf,
   pairOf,
   reasonsOf,
+  startRawServer,
   tcpPair,
 } from './nodeTcpPair.fixture.js';
-import { muteServer } from './nodeTcpStranger.fixture.js';
+import { startSilentServer } from './nodeTcpStranger.fixture.js';
 
-const openOf = (kind: RegExp): number =>
+const countResources = (kind: RegExp): number =>
   process.getActiveResourcesInfo().filter((name) => kind.test(name)).length;
 /** Sockets left by other test files that ran in this process. */
-const socketsAtFirst = openOf(/TCP/);
+const initialSockets = countResources(/TCP/);
 
 describe('tcpTransport, as a transport', () => {
   transportContract(() => tcpPair(), { describe, it });
@@ -32,14 +32,14 @@ describe('tcpTransport, as a transport', () => {
 describe('opening and closing', () => {
   it('reports a port in use, and opens once the port is free', async () => {
     const { a, ports, options } = await pairOf();
-    const other = await listening(() => {}, ports.a);
+    const blocker = await startRawServer(() => {}, ports.a);
     const error: NodeJS.ErrnoException = await opened(a, options('a')).catch((reason) => reason);
     expect(error.code).toBe('EADDRINUSE');
     expect(error.message).toBe(
       `port ${ports.a} on ${loopback} is taken by another program; ` +
         'free it or choose another with --listen',
     );
-    await closed(other);
+    await closeRawServer(blocker);
     await opened(a, options('a'));
   });
 
@@ -52,8 +52,8 @@ describe('opening and closing', () => {
   });
 
   it('listens on the listen option instead of its own address', async () => {
-    const { ports, options, another, b } = await pairOf();
-    const a = another({ listen: `${loopback}:${ports.b}` });
+    const { ports, options, createTransport, b } = await pairOf();
+    const a = createTransport({ listen: `${loopback}:${ports.b}` });
     await opened(a, options('a'));
     await expect(opened(b, options('b'))).rejects.toThrow(/is taken/);
   });
@@ -61,10 +61,10 @@ describe('opening and closing', () => {
   it('leaves no socket and no timer behind', async () => {
     // Sockets of earlier tests may need an event-loop tick to close.
     await eventually(
-      () => openOf(/TCP/) <= socketsAtFirst,
+      () => countResources(/TCP/) <= initialSockets,
       'the sockets of earlier tests are closed',
     );
-    const before = openOf(/TCP|Timeout/);
+    const before = countResources(/TCP|Timeout/);
     const pair = await tcpPair();
     const notices = noticesOf(pair.a);
     await openPair(pair);
@@ -72,9 +72,9 @@ describe('opening and closing', () => {
     pair.a.forward('b', 1).request(asked('query'), () => {});
     await stopped(pair.b);
     await eventually(() => reasonsOf(notices).includes('ECONNREFUSED'), 'a waits to dial again');
-    expect(openOf(/TCPServerWrap/)).toBeGreaterThan(0);
+    expect(countResources(/TCPServerWrap/)).toBeGreaterThan(0);
     await pair.close();
-    await eventually(() => openOf(/TCP|Timeout/) <= before, 'nothing is left');
+    await eventually(() => countResources(/TCP|Timeout/) <= before, 'nothing is left');
   });
 });
 
@@ -86,7 +86,7 @@ describe('reconnecting', () => {
     let { b } = pair;
     for (let restart = 0; restart < 3; restart++) {
       await stopped(b);
-      b = pair.another({ reconnectMinMs: 1, reconnectMaxMs: 10 });
+      b = pair.createTransport({ reconnectMinMs: 1, reconnectMaxMs: 10 });
       await opened(b, pair.options('b'));
       await converse(pair.a, 'a', b, 'b');
       await converse(b, 'b', pair.a, 'a');
@@ -105,14 +105,14 @@ describe('reconnecting', () => {
   it('reports an unreachable server once, however often it redials', async () => {
     const pair = await pairOf({ reconnectMinMs: 1, reconnectMaxMs: 1 });
     const notices = noticesOf(pair.a);
-    let dialed = 0;
-    const unwilling = await listening((socket) => {
-      dialed++;
+    let dialCount = 0;
+    const closingServer = await startRawServer((socket) => {
+      dialCount++;
       socket.destroy();
     }, pair.ports.b);
-    onTestFinished(() => closed(unwilling));
+    onTestFinished(() => closeRawServer(closingServer));
     await opened(pair.a, pair.options('a'));
-    await eventually(() => dialed > 20, 'it tries again and again');
+    await eventually(() => dialCount > 20, 'it tries again and again');
     expect(notices.length).toBeLessThanOrEqual(2);
     expect(reasonsOf(notices)).toContain(
       `${loopback}:${pair.ports.b}: closed by the other side; trying again`,
@@ -121,11 +121,11 @@ describe('reconnecting', () => {
 
   it('redials a connection on which no message arrives', async () => {
     const pair = await pairOf({ silenceMs: 20, reconnectMinMs: 1 });
-    const mute = await muteServer(pair);
+    const silentServer = await startSilentServer(pair);
     await opened(pair.a, pair.options('a'));
     await eventually(() => {
       pair.a.send('b', 0, heartbeat('a', 1));
-      return mute.sockets.length >= 3;
+      return silentServer.sockets.length >= 3;
     }, 'it dials again, and again');
   });
 
@@ -134,14 +134,14 @@ describe('reconnecting', () => {
     onTestFinished(() => void vi.useRealTimers());
     const pair = await pairOf({ silenceMs: 5_000 });
     let received = 0;
-    const mute = await muteServer(pair, () => received++);
+    const silentServer = await startSilentServer(pair, () => received++);
     await opened(pair.a, pair.options('a'));
     for (let i = 1; i <= 3; i++) {
       pair.a.send('b', 0, heartbeat('a', i));
       await eventually(() => received === i, 'the message arrives');
       vi.advanceTimersByTime(60_000);
     }
-    expect(mute.sockets).toHaveLength(1);
+    expect(silentServer.sockets).toHaveLength(1);
   });
 
   it('names both servers when the wrong one is listening at an address', async () => {

@@ -9,10 +9,10 @@ import type { Message } from '../../../machines/messages.js';
 import { Subject } from '../../observing/subject.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { decodeMessage, mayCarryEntries } from '../../wire/wire.js';
-import { type Address, notAnAddress, parseAddress } from '../address.js';
-import { Keeper } from '../bufferRetention.js';
+import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
+import { BufferRetainer } from '../bufferRetention.js';
 import { Handshake } from '../handshake.js';
-import { Refusals } from '../refusals.js';
+import { PeerErrorReporter } from '../refusals.js';
 import type {
   Forwarded,
   ForwardStream,
@@ -21,16 +21,16 @@ import type {
   TransportNotice,
   TransportOptions,
 } from '../transport.js';
-import type { Connection } from './nodeTcpConnection.js';
-import { TcpStation } from './nodeTcpContext.js';
-import { TcpTwins } from './nodeTcpDuplicateIds.js';
-import { mayEnter, plainTextFlaw, tokenFlaw } from './nodeTcpFlaw.js';
-import { type SourceOptions, TcpForwardSource } from './nodeTcpForwardSource.js';
+import type { TcpConnection } from './nodeTcpConnection.js';
+import { TcpContext } from './nodeTcpContext.js';
+import { DuplicateIdDetector } from './nodeTcpDuplicateIds.js';
+import { createTokenCheck, plainTextFlaw, validateToken } from './nodeTcpFlaw.js';
+import { type ForwardSourceOptions, TcpForwardSource } from './nodeTcpForwardSource.js';
 import { type StreamLimits, TcpForwardStream, unopenedStream } from './nodeTcpForwardStream.js';
 import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpLimits.js';
 import { TcpLinks } from './nodeTcpLinks.js';
 import { TcpListener } from './nodeTcpListener.js';
-import { type MeetingDone, meetServer } from './nodeTcpMeeting.js';
+import { type ProbeCallback, probeJoiningServer } from './nodeTcpMeeting.js';
 import { TlsCredentials } from './nodeTls.js';
 
 /** Creates a TCP transport. It does no I/O until `open`, which also reports invalid options. */
@@ -48,12 +48,12 @@ class TcpTransport implements Transport {
   readonly #options: TcpOptions;
   readonly #limits: TcpLimits;
   readonly #forwardLimits: StreamLimits;
-  readonly #incoming = new Map<ServerId, Connection>();
-  readonly #twins = new TcpTwins();
-  readonly #keeper = new Keeper();
-  readonly #whenClosed: (() => void)[] = [];
+  readonly #incoming = new Map<ServerId, TcpConnection>();
+  readonly #duplicateIds = new DuplicateIdDetector();
+  readonly #retainer = new BufferRetainer();
+  readonly #closeCallbacks: (() => void)[] = [];
   #state: 'new' | 'opening' | 'open' | 'closing' | 'closed' = 'new';
-  #station: TcpStation | undefined;
+  #context: TcpContext | undefined;
   #listener: TcpListener | undefined;
   #links: TcpLinks | undefined;
 
@@ -64,194 +64,213 @@ class TcpTransport implements Transport {
   }
 
   get featureLevels(): ReadonlyMap<ServerId, number> | undefined {
-    return this.#station?.handshake.known.featureLevels;
+    return this.#context?.handshake.knownServers.featureLevels;
   }
 
   open(options: TransportOptions, done: (error: Error | undefined) => void): void {
     if (this.#state !== 'new')
-      return fail(done, 'a transport can be opened only once; create another');
-    const places: [string, Address][] = [];
+      return failAsync(done, 'a transport can be opened only once; create another');
+    const labeledAddresses: [string, Address][] = [];
     for (const [id, text] of Object.entries(options.servers)) {
       const address = parseAddress(text);
-      if (address === undefined) return fail(done, notAnAddress(`of server ${id}`, text));
-      places.push([`of server ${id}`, address]);
+      if (address === undefined)
+        return failAsync(done, invalidAddressMessage(`of server ${id}`, text));
+      labeledAddresses.push([`of server ${id}`, address]);
     }
-    const own = this.#options.listen ?? options.servers[options.serverId];
-    const listenAt = own === undefined ? undefined : parseAddress(own);
-    if (listenAt === undefined) return fail(done, notAnAddress('to listen on', own));
-    places.unshift(['to listen on', listenAt]);
-    this.#secure(options, places, listenAt, done);
+    const listenText = this.#options.listen ?? options.servers[options.serverId];
+    const listenAddress = listenText === undefined ? undefined : parseAddress(listenText);
+    if (listenAddress === undefined)
+      return failAsync(done, invalidAddressMessage('to listen on', listenText));
+    labeledAddresses.unshift(['to listen on', listenAddress]);
+    this.#validateAndListen(options, labeledAddresses, listenAddress, done);
   }
 
   send(to: ServerId, group: number, message: Message): void {
     if (group === 0) return this.#links?.get(to)?.send(message);
-    this.#station?.refusals.add(to, `only group 0 is supported, not group ${group}`);
+    this.#context?.errorReporter.add(to, `only group 0 is supported, not group ${group}`);
   }
 
   forward(to: ServerId, term: number): ForwardStream {
     const link = this.#links?.get(to);
     if (this.#state !== 'open' || link === undefined) return unopenedStream;
-    const station = this.#station!;
-    const dialed = station.dial(link.address, to);
-    const introduction = station.handshake.introduction('forward', to);
-    return new TcpForwardStream(dialed, introduction, this.#forwardLimits, term);
+    const context = this.#context!;
+    const outgoing = context.dial(link.address, to);
+    const dialer = context.handshake.dialerHandshake('forward', to);
+    return new TcpForwardStream(outgoing, dialer, this.#forwardLimits, term);
   }
 
-  reach(reach: Reach): void {
+  reach(membership: Reach): void {
     if (this.#state !== 'open') return;
-    this.#station!.handshake.known.reach(reach);
-    this.#links!.follow();
+    this.#context!.handshake.knownServers.setMembership(membership);
+    this.#links!.reconcile();
   }
 
-  meet(serverId: ServerId, address: string, done: MeetingDone): void {
-    if (this.#state !== 'open') return fail(done, 'this transport is not open');
-    const place = parseAddress(address);
-    if (place === undefined) return fail(done, notAnAddress(`of server ${serverId}`, address));
-    const flaw = this.#flawOf(`of server ${serverId}`, place);
-    if (flaw !== undefined) return fail(done, flaw);
-    meetServer(this.#station!, serverId, place, done);
+  meet(serverId: ServerId, address: string, done: ProbeCallback): void {
+    if (this.#state !== 'open') return failAsync(done, 'this transport is not open');
+    const parsed = parseAddress(address);
+    if (parsed === undefined)
+      return failAsync(done, invalidAddressMessage(`of server ${serverId}`, address));
+    const validationError = this.#validateAddress(`of server ${serverId}`, parsed);
+    if (validationError !== undefined) return failAsync(done, validationError);
+    probeJoiningServer(this.#context!, serverId, parsed, done);
   }
 
   close(done: () => void): void {
     if (this.#state === 'closed') return queueMicrotask(done);
-    this.#whenClosed.push(done);
-    if (this.#state === 'new') this.#closed();
-    else if (this.#state === 'open') this.#shut();
+    this.#closeCallbacks.push(done);
+    if (this.#state === 'new') this.#markClosed();
+    else if (this.#state === 'open') this.#shutDown();
     else this.#state = 'closing';
   }
 
   /** Validates the security options, and only then starts listening. */
-  #secure(
+  #validateAndListen(
     options: TransportOptions,
-    places: readonly [string, Address][],
-    listenAt: Address,
+    labeledAddresses: readonly [string, Address][],
+    listenAddress: Address,
     done: (error: Error | undefined) => void,
   ): void {
     const { tls } = this.#options;
     try {
-      const flaw = plainTextFlaw(this.#options, places) ?? tokenFlaw(this.#options.clientToken);
-      if (flaw !== undefined) return fail(done, flaw);
-      const complain = (reason: string) => this.#notice({ type: 'refused', peer: 'tls', reason });
-      const credentials = tls === undefined ? undefined : new TlsCredentials(tls, complain);
-      const ownFlaw = credentials?.flawFor(options.clusterId, options.serverId);
-      if (ownFlaw !== undefined) return fail(done, ownFlaw);
-      this.#begin(options, listenAt, credentials, done);
+      const validationError =
+        plainTextFlaw(this.#options, labeledAddresses) ?? validateToken(this.#options.clientToken);
+      if (validationError !== undefined) return failAsync(done, validationError);
+      const onTlsError = (reason: string) =>
+        this.#emitNotice({ type: 'refused', peer: 'tls', reason });
+      const credentials = tls === undefined ? undefined : new TlsCredentials(tls, onTlsError);
+      const certificateError = credentials?.validateOwnCertificate(
+        options.clusterId,
+        options.serverId,
+      );
+      if (certificateError !== undefined) return failAsync(done, certificateError);
+      this.#listen(options, listenAddress, credentials, done);
     } catch (error) {
-      fail(done, (error as Error).message);
+      failAsync(done, (error as Error).message);
     }
   }
 
-  #begin(
+  #listen(
     options: TransportOptions,
-    listenAt: Address,
+    listenAddress: Address,
     credentials: TlsCredentials | undefined,
     done: (error: Error | undefined) => void,
   ): void {
     this.#state = 'opening';
-    const notice = (told: TransportNotice) => this.#notice(told);
-    const handshake = new Handshake(options, notice, mayEnter(this.#options));
-    const refusals = new Refusals((peer, reason) =>
-      this.#notice({ type: 'refused', peer, reason }),
+    const notify = (notice: TransportNotice) => this.#emitNotice(notice);
+    const handshake = new Handshake(options, notify, createTokenCheck(this.#options));
+    const errorReporter = new PeerErrorReporter((peer, reason) =>
+      this.#emitNotice({ type: 'refused', peer, reason }),
     );
     const limits = this.#limits;
-    this.#station = new TcpStation({ limits, handshake, refusals, credentials });
-    this.#links = new TcpLinks(this.#station, options.serverId, (whose, address) =>
-      this.#flawOf(whose, address),
+    this.#context = new TcpContext({ limits, handshake, errorReporter, credentials });
+    this.#links = new TcpLinks(this.#context, options.serverId, (label, address) =>
+      this.#validateAddress(label, address),
     );
-    this.#listener = this.#listenerOf(this.#station);
-    this.#listener.open(listenAt, (error) => {
-      if (this.#state === 'closing') this.#shut();
+    this.#listener = this.#createListener(this.#context);
+    this.#listener.open(listenAddress, (error) => {
+      if (this.#state === 'closing') this.#shutDown();
       else if (error !== undefined) this.#state = 'new';
       else this.#state = 'open';
       done(
         error ?? (this.#state === 'open' ? undefined : new Error('closed while it was opening')),
       );
       // The callback may have set the membership from the log, so dial only after it has run.
-      if (this.#state === 'open') this.#links!.follow();
+      if (this.#state === 'open') this.#links!.reconcile();
     });
   }
 
-  #listenerOf(station: TcpStation): TcpListener {
-    const { refusals } = station;
-    const keeper = this.#keeper;
+  #createListener(context: TcpContext): TcpListener {
+    const { errorReporter } = context;
+    const retainer = this.#retainer;
     const limits = this.#forwardLimits;
     const { pieces$ } = this;
     const requests$ = this.forwarded$;
-    const servers: SourceOptions = { kind: 'forward', limits, keeper, requests$, pieces$ };
-    const clients: SourceOptions = {
+    const forwardOptions: ForwardSourceOptions = {
+      kind: 'forward',
+      limits,
+      retainer,
+      requests$,
+      pieces$,
+    };
+    const clientOptions: ForwardSourceOptions = {
       kind: 'client',
       limits: { ...this.#limits, ...this.#limits.client },
-      keeper,
+      retainer,
       requests$: this.clients$,
       pieces$,
     };
-    const serve = (connection: Connection, options: SourceOptions, from: string) => {
-      const complain = (reason: string) => refusals.add(from, reason);
-      connection.user = new TcpForwardSource(connection, options, complain);
+    const serve = (connection: TcpConnection, options: ForwardSourceOptions, from: string) => {
+      const reportError = (reason: string) => errorReporter.add(from, reason);
+      connection.handler = new TcpForwardSource(connection, options, reportError);
     };
-    return new TcpListener(station, {
+    return new TcpListener(context, {
       raft: (connection, from) => this.#receiveMessages(connection, from),
-      forward: (connection, from) => serve(connection, servers, from),
-      client: (connection) => serve(connection, clients, connection.remoteHost),
+      forward: (connection, from) => serve(connection, forwardOptions, from),
+      client: (connection) => serve(connection, clientOptions, connection.remoteHost),
     });
   }
 
-  #receiveMessages(connection: Connection, from: ServerId): void {
-    const link = this.#links!.calledBy(from);
-    connection.user = {
-      frame: (body) => {
-        const bytes = mayCarryEntries(body) ? this.#keeper.keep(body) : body;
+  #receiveMessages(connection: TcpConnection, from: ServerId): void {
+    const link = this.#links!.onIncomingConnection(from);
+    connection.handler = {
+      onMessage: (body) => {
+        const bytes = mayCarryEntries(body) ? this.#retainer.retain(body) : body;
         const message = decodeMessage(new ByteReader(bytes), from);
-        link?.heard();
+        link?.markAlive();
         this.messages$.next(message);
       },
-      piece: () => this.pieces$.next(from),
-      ended: (reason, isFault) => {
-        if (isFault) this.#station!.refusals.add(from, reason);
+      onFragment: () => this.pieces$.next(from),
+      onEnd: (reason, isProtocolError) => {
+        if (isProtocolError) this.#context!.errorReporter.add(from, reason);
         if (this.#incoming.get(from) !== connection) return;
         this.#incoming.delete(from);
         this.endings$.next(from);
       },
     };
     // A peer that redials has abandoned its previous connection, even if that still looks open.
-    const before = this.#incoming.get(from);
+    const previous = this.#incoming.get(from);
     this.#incoming.set(from, connection);
-    if (before !== undefined) this.#replace(from, before, connection);
+    if (previous !== undefined) this.#replaceConnection(from, previous, connection);
   }
 
-  #replace(from: ServerId, before: Connection, { remoteHost }: Connection): void {
-    const twins = this.#twins.replaced(from, before.remoteHost, remoteHost, performance.now());
-    if (twins !== undefined) this.#station!.refusals.add(from, twins);
-    before.close('replaced by a new connection');
+  #replaceConnection(from: ServerId, previous: TcpConnection, { remoteHost }: TcpConnection): void {
+    const warning = this.#duplicateIds.recordReplacement(
+      from,
+      previous.remoteHost,
+      remoteHost,
+      performance.now(),
+    );
+    if (warning !== undefined) this.#context!.errorReporter.add(from, warning);
+    previous.close('replaced by a new connection');
   }
 
-  #shut(): void {
+  #shutDown(): void {
     this.#state = 'closing';
     this.#links!.close();
-    let open = 2;
-    const oneClosed = () => {
-      open--;
-      if (open === 0) this.#closed();
+    let openCount = 2;
+    const onPartClosed = () => {
+      openCount--;
+      if (openCount === 0) this.#markClosed();
     };
-    this.#listener!.close(oneClosed);
-    this.#station!.close(oneClosed);
+    this.#listener!.close(onPartClosed);
+    this.#context!.close(onPartClosed);
   }
 
-  #closed(): void {
+  #markClosed(): void {
     this.#state = 'closed';
-    for (const done of this.#whenClosed.splice(0)) done();
+    for (const done of this.#closeCallbacks.splice(0)) done();
   }
 
   /** Returns an error message if the address must not be used without TLS. */
-  #flawOf(whose: string, address: Address): string | undefined {
-    return plainTextFlaw(this.#options, [[whose, address]]);
+  #validateAddress(label: string, address: Address): string | undefined {
+    return plainTextFlaw(this.#options, [[label, address]]);
   }
 
-  #notice(notice: TransportNotice): void {
+  #emitNotice(notice: TransportNotice): void {
     if (this.#state === 'opening' || this.#state === 'open') this.notices$.next(notice);
   }
 }
 
-function fail(done: (error: Error) => void, what: string): void {
-  queueMicrotask(() => done(new Error(what)));
+function failAsync(done: (error: Error) => void, message: string): void {
+  queueMicrotask(() => done(new Error(message)));
 }

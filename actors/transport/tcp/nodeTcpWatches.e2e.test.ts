@@ -4,15 +4,15 @@ import { asked, eventually, openPair } from '../../../testing/contracts/transpor
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
 import { type TcpClientOptions, tcpClientPort } from './nodeTcpClient.js';
 import { loopback, pairOf } from './nodeTcpPair.fixture.js';
-import { muteServer } from './nodeTcpStranger.fixture.js';
+import { startSilentServer } from './nodeTcpStranger.fixture.js';
 
 const echo = (request: Forwarded) =>
   request.answer({ type: 'done', index: 1, bytes: request.bytes });
 
 function clientOf(port: number, options: Partial<TcpClientOptions> = {}) {
   const servers = [`${loopback}:${port}`];
-  const fast = { reconnectMinMs: 1, reconnectMaxMs: 10 };
-  const client = tcpClientPort({ servers, cluster: 'contract', ...fast, ...options });
+  const fastReconnect = { reconnectMinMs: 1, reconnectMaxMs: 10 };
+  const client = tcpClientPort({ servers, cluster: 'contract', ...fastReconnect, ...options });
   const close = () => new Promise<void>((resolve) => client.close(resolve));
   onTestFinished(close);
   const reasons: string[] = [];
@@ -20,31 +20,31 @@ function clientOf(port: number, options: Partial<TcpClientOptions> = {}) {
     if (notice.type === 'refused') reasons.push(notice.reason);
   });
   const ask = (kind: Forwarded['kind'], length = 1): ForwardAnswer[] => {
-    const answers: ForwardAnswer[] = [];
-    client.request(asked(kind, new Uint8Array(length)), (answer) => answers.push(answer));
-    return answers;
+    const responses: ForwardAnswer[] = [];
+    client.request(asked(kind, new Uint8Array(length)), (response) => responses.push(response));
+    return responses;
   };
   return { ask, close, reasons };
 }
 
 /** Keeps watches pending, and echoes all other requests. */
-function holding({ clients$ }: Transport): Forwarded[] {
-  const held: Forwarded[] = [];
+function holdWatches({ clients$ }: Transport): Forwarded[] {
+  const pendingWatches: Forwarded[] = [];
   clients$.subscribe((request) => {
-    if (request.kind === 'watch') held.push(request);
+    if (request.kind === 'watch') pendingWatches.push(request);
     else request.answer({ type: 'done', index: 1, bytes: request.bytes });
   });
-  return held;
+  return pendingWatches;
 }
 
 describe('watches', () => {
   it('do not count towards the request limits, and do not block other requests', async () => {
     const pair = await pairOf({ client: { requestsMax: 1, queueBytesMax: 1_000 } });
     await openPair(pair);
-    const held = holding(pair.a);
+    const pendingWatches = holdWatches(pair.a);
     const { ask } = clientOf(pair.ports.a, { requestsMax: 1 });
     for (let n = 0; n < 3; n++) ask('watch', 300);
-    await eventually(() => held.length === 3, 'they arrive');
+    await eventually(() => pendingWatches.length === 3, 'they arrive');
     const command = ask('command', 900);
     await eventually(() => command.length === 1, 'a command is answered');
     expect(command[0]!.type).toBe('done');
@@ -53,46 +53,50 @@ describe('watches', () => {
   it.each([
     ['the client', { watchesMax: 2 }, {}],
     ['the server', {}, { watchesMax: 2 }],
-  ])('are limited by %s, with a remedy in the rejection', async (_, own, its) => {
-    const pair = await pairOf(its);
-    await openPair(pair);
-    const held = holding(pair.a);
-    const { ask } = clientOf(pair.ports.a, own);
-    const early = [ask('watch'), ask('watch'), ask('watch')];
-    await eventually(() => early[2]!.length === 1, 'the third is answered');
-    const reason = expect.stringMatching(/^2 watches of one connection .*watch less/u) as string;
-    expect(early).toEqual([[], [], [{ type: 'notDone', reason }]]);
-    await eventually(() => held.length === 2, 'the others arrive');
-    const late = ask('watch');
-    await eventually(() => late.length === 1, 'one more is answered');
-    expect(late).toEqual([{ type: 'notDone', reason }]);
-    echo(held[0]!);
-    await eventually(() => early[0]!.length === 1, 'one is answered');
-    ask('watch');
-    await eventually(() => held.length === 3, 'there is room again');
-  });
+  ])(
+    'are limited by %s, with a remedy in the rejection',
+    async (_, clientOptions, serverOptions) => {
+      const pair = await pairOf(serverOptions);
+      await openPair(pair);
+      const pendingWatches = holdWatches(pair.a);
+      const { ask } = clientOf(pair.ports.a, clientOptions);
+      const early = [ask('watch'), ask('watch'), ask('watch')];
+      await eventually(() => early[2]!.length === 1, 'the third is answered');
+      const reason = expect.stringMatching(/^2 watches of one connection .*watch less/u) as string;
+      expect(early).toEqual([[], [], [{ type: 'notDone', reason }]]);
+      await eventually(() => pendingWatches.length === 2, 'the others arrive');
+      const late = ask('watch');
+      await eventually(() => late.length === 1, 'one more is answered');
+      expect(late).toEqual([{ type: 'notDone', reason }]);
+      echo(pendingWatches[0]!);
+      await eventually(() => early[0]!.length === 1, 'one is answered');
+      ask('watch');
+      await eventually(() => pendingWatches.length === 3, 'there is room again');
+    },
+  );
 
   it('are also limited in bytes by the server', async () => {
     const pair = await pairOf({ client: { queueBytesMax: 1_000 } });
     await openPair(pair);
-    holding(pair.a);
+    holdWatches(pair.a);
     const { ask } = clientOf(pair.ports.a);
-    const answers = [ask('watch', 600), ask('watch', 600)];
-    await eventually(() => answers[1]!.length === 1, 'the second is answered');
-    expect(answers).toMatchObject([[], [{ type: 'notDone' }]]);
+    const responses = [ask('watch', 600), ask('watch', 600)];
+    await eventually(() => responses[1]!.length === 1, 'the second is answered');
+    expect(responses).toMatchObject([[], [{ type: 'notDone' }]]);
   });
 
   it('get not done once the client has too many unread responses', async () => {
     const pair = await pairOf({ client: { queueBytesMax: 100_000 } });
     await openPair(pair);
-    const held = holding(pair.a);
+    const pendingWatches = holdWatches(pair.a);
     const { ask } = clientOf(pair.ports.a);
-    const answers = Array.from({ length: 10 }, () => ask('watch'));
-    await eventually(() => held.length === 10, 'they arrive');
+    const responses = Array.from({ length: 10 }, () => ask('watch'));
+    await eventually(() => pendingWatches.length === 10, 'they arrive');
     // Respond within one tick, so the client cannot read in between.
-    for (const one of held) one.answer({ type: 'done', index: 1, bytes: new Uint8Array(50_000) });
-    await eventually(() => answers.every((one) => one.length === 1), 'all are answered');
-    const types = answers.map(([one]) => one!.type);
+    for (const item of pendingWatches)
+      item.answer({ type: 'done', index: 1, bytes: new Uint8Array(50_000) });
+    await eventually(() => responses.every((item) => item.length === 1), 'all are answered');
+    const types = responses.map(([item]) => item!.type);
     expect(types.slice(0, 2)).toEqual(['done', 'done']);
     expect(new Set(types.slice(2))).toEqual(new Set(['notDone']));
   });
@@ -100,24 +104,24 @@ describe('watches', () => {
   it('notify the server when their connection ends', async () => {
     const pair = await pairOf();
     await openPair(pair);
-    const held = holding(pair.a);
+    const pendingWatches = holdWatches(pair.a);
     const { ask, close } = clientOf(pair.ports.a);
     ask('watch');
     ask('watch');
-    await eventually(() => held.length === 2, 'they arrive');
-    let gone = 0;
-    for (const one of held) one.whenGone(() => gone++);
-    echo(held[0]!);
+    await eventually(() => pendingWatches.length === 2, 'they arrive');
+    let disconnectCount = 0;
+    for (const item of pendingWatches) item.whenGone(() => disconnectCount++);
+    echo(pendingWatches[0]!);
     await close();
-    await eventually(() => gone > 0, 'the server is notified');
-    expect(gone).toBe(1);
+    await eventually(() => disconnectCount > 0, 'the server is notified');
+    expect(disconnectCount).toBe(1);
   });
 });
 
 describe('a silent server', () => {
   it('gets a longer timeout for watches than for other requests', async () => {
     const pair = await pairOf();
-    const mute = await muteServer(pair);
+    const silentServer = await startSilentServer(pair);
     const { ask, reasons } = clientOf(pair.ports.b, { silenceMs: 30, watchHoldMs: 90 });
     let first = ask('watch');
     await eventually(() => {
@@ -129,13 +133,13 @@ describe('a silent server', () => {
     const [watch, command] = [ask('watch'), ask('command')];
     await eventually(() => watch.length === 1 && command.length === 1, 'both are given up');
     expect(reasons.join()).toContain('no response to pending requests for 30 ms');
-    await eventually(() => mute.sockets.length > 1, 'the client has redialed');
+    await eventually(() => silentServer.sockets.length > 1, 'the client has redialed');
   });
 
   it('gets the shorter timeout once a command is sent while watches are pending', async () => {
     const pair = await pairOf();
     const frames: number[] = [];
-    await muteServer(pair, (body) => void frames.push(body[1]!));
+    await startSilentServer(pair, (body) => void frames.push(body[1]!));
     const { ask, reasons } = clientOf(pair.ports.b, { silenceMs: 30, watchHoldMs: 60_000 });
     ask('watch');
     await eventually(() => frames.length === 1, 'the watch arrives');

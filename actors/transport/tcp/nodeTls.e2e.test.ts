@@ -21,17 +21,17 @@ import {
   type TcpPair,
   tcpPair,
 } from './nodeTcpPair.fixture.js';
-import { helloFrame, listeningWith, Stranger } from './nodeTcpStranger.fixture.js';
+import { helloFrame, RawClient, startTlsServer } from './nodeTcpStranger.fixture.js';
 import { type TlsOptions, tlsFiles } from './nodeTls.js';
 import { authority, type Claims } from './nodeTlsCertificates.fixture.js';
 
 const ca = authority('the servers');
 const clientCa = authority('the clients');
-const elsewhere = authority('another CA');
+const foreignCa = authority('another CA');
 
-function serverTls(id: string, from = ca, claims: Claims = {}): TlsOptions {
+function serverTls(id: string, issuer = ca, claims: Claims = {}): TlsOptions {
   const uris = [certificateName('contract', id)];
-  return { ca: ca.cert, clientCa: clientCa.cert, ...from.issue({ uris, ...claims }) };
+  return { ca: ca.cert, clientCa: clientCa.cert, ...issuer.issue({ uris, ...claims }) };
 }
 
 const [tlsOfA, tlsOfB] = [{ tls: serverTls('a') }, { tls: serverTls('b') }];
@@ -59,7 +59,7 @@ describe('a server', () => {
       serverTls('b', ca, { uris: [], dnsNames: ['b'] }),
       /for no server/,
     ],
-    ['one of another CA', serverTls('b', elsewhere), /not accepted/],
+    ['one of another CA', serverTls('b', foreignCa), /not accepted/],
     [
       'one of the client CA, in its name',
       serverTls('b', clientCa),
@@ -77,27 +77,27 @@ describe('a server', () => {
       pair.a.messages$.subscribe(() => arrived++);
       pair.a.forwarded$.subscribe(() => arrived++);
       await opened(pair.a, pair.options('a'));
-      const stranger = new Stranger(pair.ports.a, tls);
-      stranger.send(helloFrame({ kind }));
-      await eventually(() => stranger.frames.length > 0, 'the response arrives');
-      const reply = decodeReply(stranger.frames[0]!);
+      const rawClient = new RawClient(pair.ports.a, tls);
+      rawClient.send(helloFrame({ kind }));
+      await eventually(() => rawClient.frames.length > 0, 'the response arrives');
+      const reply = decodeReply(rawClient.frames[0]!);
       expect(reply.type === 'refused' && reply.reason).toMatch(reason);
       expect(reasonsOf(notices)).toMatch(reason);
       await eventually(
-        () => stranger.isClosed || stranger.socket.readableEnded,
+        () => rawClient.isClosed || rawClient.socket.readableEnded,
         'the connection is closed',
       );
       expect(arrived).toBe(0);
-      stranger.socket.destroy();
+      rawClient.socket.destroy();
     });
 
   it.each([
     ['another server', serverTls('c'), /"b" comes with a certificate for "raftchart:.*\/c"/],
-    ['another CA', serverTls('b', elsewhere), /not accepted here .*our ca did not sign/],
+    ['another CA', serverTls('b', foreignCa), /not accepted here .*our ca did not sign/],
   ])('is sent nothing if it presents a certificate of %s', async (_, tls, reason) => {
     const pair = await pairOf({ ...tlsOfA, reconnectMinMs: 1 });
     const notices = noticesOf(pair.a);
-    const listener = await listeningWith(tls, pair.ports.b);
+    const listener = await startTlsServer(tls, pair.ports.b);
     await opened(pair.a, pair.options('a'));
     await eventually(() => reason.test(reasonsOf(notices)), 'a reports it');
     pair.a.send('b', 0, heartbeat('a', 1));
@@ -120,29 +120,29 @@ describe('a server', () => {
   it('is not blocked by connections that never complete their TLS handshake', async () => {
     const pair = await pairOf({ ...tlsOfA, handshakeMs: 100 }, tlsOfB);
     await openPair(pair);
-    const strangers = Array.from({ length: 20 }, () => new Stranger(pair.ports.a));
-    strangers.forEach((stranger, i) => i % 2 === 0 && stranger.send(Uint8Array.of(22, 3, 1)));
+    const rawClients = Array.from({ length: 20 }, () => new RawClient(pair.ports.a));
+    rawClients.forEach((rawClient, i) => i % 2 === 0 && rawClient.send(Uint8Array.of(22, 3, 1)));
     await converse(pair.b, 'b', pair.a, 'a');
-    await eventually(() => strangers.every(({ isClosed }) => isClosed), 'they are closed');
+    await eventually(() => rawClients.every(({ isClosed }) => isClosed), 'they are closed');
     await converse(pair.b, 'b', pair.a, 'a');
   });
 });
 
 describe('a client', () => {
-  const client = (changes: Partial<Hello> = {}) =>
-    helloFrame({ kind: 'client', serverId: '', storeId: '', receiverId: '', ...changes });
-  const secret: TcpOptions = { ...tlsOfA, clientToken: 'secret' };
-  const verdicts: readonly [string, TcpOptions, TlsOptions, Uint8Array, RegExp][] = [
+  const client = (overrides: Partial<Hello> = {}) =>
+    helloFrame({ kind: 'client', serverId: '', storeId: '', receiverId: '', ...overrides });
+  const withToken: TcpOptions = { ...tlsOfA, clientToken: 'secret' };
+  const cases: readonly [string, TcpOptions, TlsOptions, Uint8Array, RegExp][] = [
     ['a certificate of the client CA', tlsOfA, certified(clientCa.issue({})), client(), /accepted/],
     [
       'the token and no certificate',
-      secret,
+      withToken,
       { ca: ca.cert },
       client({ token: 'secret' }),
       /accepted/,
     ],
-    ['no token and no certificate', secret, { ca: ca.cert }, client(), /presented neither/],
-    ['another token', secret, { ca: ca.cert }, client({ token: 'secre' }), /token is wrong/],
+    ['no token and no certificate', withToken, { ca: ca.cert }, client(), /presented neither/],
+    ['another token', withToken, { ca: ca.cert }, client({ token: 'secre' }), /token is wrong/],
     [
       'a token although none is configured',
       tlsOfA,
@@ -153,11 +153,17 @@ describe('a client', () => {
     [
       'a certificate of another CA',
       tlsOfA,
-      certified(elsewhere.issue({})),
+      certified(foreignCa.issue({})),
       client(),
       /presented neither/,
     ],
-    ['a certificate of the servers', tlsOfA, certified(ca.issue({})), client(), /presented neither/],
+    [
+      'a certificate of the servers',
+      tlsOfA,
+      certified(ca.issue({})),
+      client(),
+      /presented neither/,
+    ],
     [
       'a certificate, for another cluster',
       tlsOfA,
@@ -166,56 +172,62 @@ describe('a client', () => {
       /belongs to cluster/,
     ],
   ];
-  it.each(verdicts)(
+  it.each(cases)(
     'with %s is accepted or rejected accordingly',
-    async (_, options, tls, hello, verdict) => {
+    async (_, options, tls, hello, expected) => {
       const pair = await pairOf(options, tlsOfB);
       await opened(pair.a, pair.options('a'));
-      const stranger = new Stranger(pair.ports.a, tls);
-      stranger.send(hello);
-      await eventually(() => stranger.frames.length > 0, 'the response arrives');
-      const reply = decodeReply(stranger.frames[0]!);
-      expect(reply.type === 'refused' ? reply.reason : reply.type).toMatch(verdict);
-      stranger.socket.destroy();
+      const rawClient = new RawClient(pair.ports.a, tls);
+      rawClient.send(hello);
+      await eventually(() => rawClient.frames.length > 0, 'the response arrives');
+      const reply = decodeReply(rawClient.frames[0]!);
+      expect(reply.type === 'refused' ? reply.reason : reply.type).toMatch(expected);
+      rawClient.socket.destroy();
     },
   );
 
   it('may use any certificate of the server CA if there is no client CA', async () => {
-    const one = { tls: { ...tlsOfA.tls, clientCa: undefined } };
-    const pair = await pairOf(one, tlsOfB);
+    const singleCa = { tls: { ...tlsOfA.tls, clientCa: undefined } };
+    const pair = await pairOf(singleCa, tlsOfB);
     await opened(pair.a, pair.options('a'));
-    const stranger = new Stranger(pair.ports.a, certified(ca.issue({})));
-    stranger.send(client());
-    await eventually(() => stranger.frames.length > 0, 'the response arrives');
-    expect(decodeReply(stranger.frames[0]!).type).toBe('accepted');
-    stranger.socket.destroy();
+    const rawClient = new RawClient(pair.ports.a, certified(ca.issue({})));
+    rawClient.send(client());
+    await eventually(() => rawClient.frames.length > 0, 'the response arrives');
+    expect(decodeReply(rawClient.frames[0]!).type).toBe('accepted');
+    rawClient.socket.destroy();
   });
 });
 
-function certified(own: { cert: string; key: string }): TlsOptions {
-  return { ca: ca.cert, ...own };
+function certified(certificate: { cert: string; key: string }): TlsOptions {
+  return { ca: ca.cert, ...certificate };
 }
 
 describe('plain text', () => {
-  const beyond = '192.0.2.1:7101';
+  const remoteAddress = '192.0.2.1:7101';
 
   it.each([
-    ['listen', (pair: TcpPair) => pair.another({ listen: beyond }), {}],
+    ['listen', (pair: TcpPair) => pair.createTransport({ listen: remoteAddress }), {}],
     [
       'dial',
-      (pair: TcpPair) => pair.another({ listen: `${loopback}:${pair.ports.a}` }),
-      { b: beyond },
+      (pair: TcpPair) => pair.createTransport({ listen: `${loopback}:${pair.ports.a}` }),
+      { b: remoteAddress },
     ],
-  ])('is rejected for a remote address to %s, by default', async (_, make, others) => {
-    const pair = await pairOf();
-    const servers = { ...pair.options('a').servers, ...others };
-    const remedy = /192\.0\.2\.1:7101, is beyond this machine.*give tls.*plainTextBeyondLoopback$/;
-    await expect(opened(make(pair), { ...pair.options('a'), servers })).rejects.toThrow(remedy);
-  });
+  ])(
+    'is rejected for a remote address to %s, by default',
+    async (_, createTransport, extraServers) => {
+      const pair = await pairOf();
+      const servers = { ...pair.options('a').servers, ...extraServers };
+      const remedy =
+        /192\.0\.2\.1:7101, is beyond this machine.*give tls.*plainTextBeyondLoopback$/;
+      await expect(
+        opened(createTransport(pair), { ...pair.options('a'), servers }),
+      ).rejects.toThrow(remedy);
+    },
+  );
 
   it('is allowed for remote addresses with plainTextBeyondLoopback', async () => {
     const pair = await pairOf({ plainTextBeyondLoopback: true });
-    const servers = { ...pair.options('a').servers, c: beyond };
+    const servers = { ...pair.options('a').servers, c: remoteAddress };
     await opened(pair.a, { ...pair.options('a'), servers });
   });
 });
@@ -227,21 +239,21 @@ describe('a certificate that is replaced', () => {
     let current = serverTls('a');
     const pair = await pairOf({ tls: () => current }, { ...tlsOfB, reconnectMinMs: 1 });
     await openPair(pair);
-    const shown = async () => {
-      const stranger = new Stranger(pair.ports.a, tlsOfB.tls);
-      await eventually(() => stranger.peer !== undefined, 'a shows its certificate');
-      stranger.socket.destroy();
-      return stranger.peer;
+    const fetchSerialNumber = async () => {
+      const rawClient = new RawClient(pair.ports.a, tlsOfB.tls);
+      await eventually(() => rawClient.serverSerialNumber !== undefined, 'a shows its certificate');
+      rawClient.socket.destroy();
+      return rawClient.serverSerialNumber;
     };
-    const before = await shown();
+    const before = await fetchSerialNumber();
     current = serverTls('a');
-    expect(await shown(), 'the source is not polled for every connection').toBe(before);
+    expect(await fetchSerialNumber(), 'the source is not polled for every connection').toBe(before);
     vi.advanceTimersByTime(10_000);
     // A reload triggered by the dialer must also reach the listener.
     pair.a.forward('b', 1).close();
-    const after = await shown();
+    const after = await fetchSerialNumber();
     expect(after).not.toBe(before);
-    expect(await shown()).toBe(after);
+    expect(await fetchSerialNumber()).toBe(after);
     vi.useRealTimers();
     await converse(pair.a, 'a', pair.b, 'b');
   });

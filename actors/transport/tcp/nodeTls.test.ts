@@ -3,14 +3,14 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { certificateName } from '../handshakeProof.js';
 import { TlsCredentials } from './nodeTls.js';
 import { authority } from './nodeTlsCertificates.fixture.js';
-import { tlsNames } from './nodeTlsNames.js';
+import { serverNamesIn } from './nodeTlsNames.js';
 
 const ca = authority('the servers');
 const nameOfA = certificateName('north', 'a');
 
 describe('the names in a certificate', () => {
   const namesIn = (uris: string[], dnsNames: string[] = []) => [
-    ...tlsNames(new X509Certificate(ca.issue({ uris, dnsNames }).cert).subjectAltName),
+    ...serverNamesIn(new X509Certificate(ca.issue({ uris, dnsNames }).cert).subjectAltName),
   ];
 
   it('include only raftchart URIs', () => {
@@ -18,12 +18,12 @@ describe('the names in a certificate', () => {
       'raftchart://north/a',
       'raftchart://south/b',
     ]);
-    expect(tlsNames(undefined).size).toBe(0);
+    expect(serverNamesIn(undefined).size).toBe(0);
   });
 
   it('escape special characters in cluster and server ids', () => {
-    const odd = certificateName('no/rth', 'a, URI:"b"\u00e4');
-    expect(namesIn([odd])).toEqual([odd]);
+    const specialName = certificateName('no/rth', 'a, URI:"b"\u00e4');
+    expect(namesIn([specialName])).toEqual([specialName]);
     expect(certificateName('x/y', 'z')).not.toBe(certificateName('x', 'y/z'));
   });
 
@@ -40,66 +40,66 @@ describe('the names in a certificate', () => {
 });
 
 describe('TlsCredentials', () => {
-  const own = ca.issue({ uris: [nameOfA] });
+  const ownCertificate = ca.issue({ uris: [nameOfA] });
 
   it('throw a one-line error for invalid options', () => {
-    const make = (tls: ConstructorParameters<typeof TlsCredentials>[0]) => () =>
+    const createWith = (tls: ConstructorParameters<typeof TlsCredentials>[0]) => () =>
       new TlsCredentials(tls, () => {});
-    const other = ca.issue({});
-    expect(make({ ca: ca.cert, cert: own.cert, key: other.key })).toThrow(
-      /^tls cannot be used: .*$/,
-    );
-    expect(make({ ca: 'no PEM', ...own })).toThrow(/^tls cannot be used: .*$/);
+    const otherCertificate = ca.issue({});
     expect(
-      make(() => {
+      createWith({ ca: ca.cert, cert: ownCertificate.cert, key: otherCertificate.key }),
+    ).toThrow(/^tls cannot be used: .*$/);
+    expect(createWith({ ca: 'no PEM', ...ownCertificate })).toThrow(/^tls cannot be used: .*$/);
+    expect(
+      createWith(() => {
         throw new Error('ENOENT: ca.pem');
       }),
     ).toThrow('tls cannot be loaded: ENOENT: ca.pem');
   });
 
   it('validate the certificate of a server', () => {
-    const flawOf = (cert: { cert?: string; key?: string }) =>
-      new TlsCredentials({ ca: ca.cert, ...cert }, () => {}).flawFor('north', 'a');
-    expect(flawOf(own)).toBeUndefined();
-    expect(flawOf({})).toMatch(/needs a certificate for raftchart:\/\/north\/a/);
-    expect(flawOf(ca.issue({ uris: ['raftchart://north/b'] }))).toMatch(
+    const validate = (cert: { cert?: string; key?: string }) =>
+      new TlsCredentials({ ca: ca.cert, ...cert }, () => {}).validateOwnCertificate('north', 'a');
+    expect(validate(ownCertificate)).toBeUndefined();
+    expect(validate({})).toMatch(/needs a certificate for raftchart:\/\/north\/a/);
+    expect(validate(ca.issue({ uris: ['raftchart://north/b'] }))).toMatch(
       /not for raftchart.*north\/b/,
     );
-    expect(flawOf(ca.issue({ uris: [nameOfA], years: [2000, 2001] }))).toMatch(/expired on Jan/);
+    expect(validate(ca.issue({ uris: [nameOfA], years: [2000, 2001] }))).toMatch(/expired on Jan/);
   });
 
   it('are reloaded periodically, and kept if the reload fails', () => {
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
-    const lines: string[] = [];
-    let next = () => ({ ca: ca.cert, ...own });
-    let asked = 0;
+    const errors: string[] = [];
+    let source = () => ({ ca: ca.cert, ...ownCertificate });
+    let loadCount = 0;
     const credentials = new TlsCredentials(
       () => {
-        asked++;
-        return next();
+        loadCount++;
+        return source();
       },
-      (line) => lines.push(line),
+      (message) => errors.push(message),
     );
-    const renewed = () => {
-      const before = credentials.edition;
-      credentials.renew();
-      return credentials.edition > before;
+    const didReload = () => {
+      const before = credentials.generation;
+      credentials.reloadIfDue();
+      return credentials.generation > before;
     };
-    expect(renewed()).toBe(false);
+    expect(didReload()).toBe(false);
     vi.advanceTimersByTime(10_000);
-    expect(renewed()).toBe(false);
-    expect(asked).toBe(2);
+    expect(didReload()).toBe(false);
+    expect(loadCount).toBe(2);
     const newer = ca.issue({ uris: [nameOfA] });
-    next = () => ({ ca: ca.cert, ...newer });
-    expect(renewed()).toBe(false);
+    source = () => ({ ca: ca.cert, ...newer });
+    expect(didReload()).toBe(false);
     vi.advanceTimersByTime(10_000);
-    expect(renewed()).toBe(true);
+    expect(didReload()).toBe(true);
     expect(credentials.listenOptions().cert).toBe(newer.cert);
-    next = () => ({ ca: 'half written', ...own });
+    source = () => ({ ca: 'half written', ...ownCertificate });
     vi.advanceTimersByTime(10_000);
-    expect(renewed()).toBe(false);
+    expect(didReload()).toBe(false);
     expect(credentials.listenOptions().cert).toBe(newer.cert);
-    expect(lines).toEqual([expect.stringMatching(/the previous certificates stay in use$/)]);
+    expect(errors).toEqual([expect.stringMatching(/the previous certificates stay in use$/)]);
   });
 });

@@ -8,8 +8,8 @@ import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, createSecureContext, type TLSSocket } from 'node:tls';
 import type { ServerId } from '../../../machines/entry.js';
-import { certificateName, isCertified, type Proof } from '../handshakeProof.js';
-import { tlsNames } from './nodeTlsNames.js';
+import { certificateName, isCertified, type PeerIdentity } from '../handshakeProof.js';
+import { serverNamesIn } from './nodeTlsNames.js';
 
 /** Certificates and a key, as PEM text. */
 export interface TlsOptions {
@@ -26,7 +26,7 @@ export interface TlsOptions {
 export type TlsSource = TlsOptions | (() => TlsOptions);
 
 /** Minimum interval between two calls of a source function, in ms. */
-const renewalMs = 10_000;
+const reloadIntervalMs = 10_000;
 
 /** Returns a source that reads PEM files, so that replaced files take effect without a restart. */
 export function tlsFiles(paths: TlsOptions): () => TlsOptions {
@@ -43,10 +43,10 @@ export function tlsFiles(paths: TlsOptions): () => TlsOptions {
 /** The certificates that one transport or client presents and trusts. */
 export class TlsCredentials {
   readonly #source: TlsSource;
-  readonly #complain: (line: string) => void;
+  readonly #onReloadError: (message: string) => void;
   #options: TlsOptions;
-  #askedMs: number;
-  #edition = 0;
+  #lastLoadMs: number;
+  #generation = 0;
   #serverCas: readonly X509Certificate[] = [];
   #clientCas: readonly X509Certificate[] | undefined;
 
@@ -54,29 +54,29 @@ export class TlsCredentials {
    * Throws if the initial options are invalid. If reloaded options are invalid, the error goes to
    * `onReloadError` and the previous certificates stay in use.
    */
-  constructor(source: TlsSource, complain: (line: string) => void) {
+  constructor(source: TlsSource, onReloadError: (message: string) => void) {
     this.#source = source;
-    this.#complain = complain;
-    this.#askedMs = performance.now();
-    this.#options = ask(source);
-    this.#use(this.#options);
+    this.#onReloadError = onReloadError;
+    this.#lastLoadMs = performance.now();
+    this.#options = loadOptions(source);
+    this.#install(this.#options);
   }
 
   /** Incremented each time that new certificates are loaded. */
-  get edition(): number {
-    return this.#edition;
+  get generation(): number {
+    return this.#generation;
   }
 
   /** Reloads the certificates if the reload interval has passed. */
-  renew(): void {
+  reloadIfDue(): void {
     const nowMs = performance.now();
-    if (typeof this.#source !== 'function' || nowMs - this.#askedMs < renewalMs) return;
-    this.#askedMs = nowMs;
+    if (typeof this.#source !== 'function' || nowMs - this.#lastLoadMs < reloadIntervalMs) return;
+    this.#lastLoadMs = nowMs;
     try {
-      const options = ask(this.#source);
-      if (JSON.stringify(options) !== JSON.stringify(this.#options)) this.#use(options);
+      const options = loadOptions(this.#source);
+      if (JSON.stringify(options) !== JSON.stringify(this.#options)) this.#install(options);
     } catch (error) {
-      this.#complain(`${(error as Error).message}; the previous certificates stay in use`);
+      this.#onReloadError(`${(error as Error).message}; the previous certificates stay in use`);
     }
   }
 
@@ -86,7 +86,7 @@ export class TlsCredentials {
   listenOptions() {
     const { ca, clientCa } = this.#options;
     return {
-      ...this.#common(),
+      ...this.#commonOptions(),
       ca: clientCa === undefined ? [ca] : [ca, clientCa],
       requestCert: true,
       rejectUnauthorized: false,
@@ -97,9 +97,9 @@ export class TlsCredentials {
 
   /** Options for the dialer. A server without a valid certificate is dropped before the hello. */
   dialOptions(): ConnectionOptions {
-    this.renew();
+    this.reloadIfDue();
     return {
-      ...this.#common(),
+      ...this.#commonOptions(),
       ca: this.#options.ca,
       rejectUnauthorized: true,
       // The host name is irrelevant; the handshake checks the server id in the certificate.
@@ -108,64 +108,73 @@ export class TlsCredentials {
   }
 
   /** Returns the identity that the peer's certificate proves. */
-  proofOf(socket: TLSSocket): Proof {
+  identify(socket: TLSSocket): PeerIdentity {
     const certificate = socket.getPeerX509Certificate();
-    if (certificate === undefined) return flawed('it shows no certificate');
-    if (socket.isSessionReused()) return flawed('it resumes a session');
+    if (certificate === undefined) return invalidIdentity('it shows no certificate');
+    if (socket.isSessionReused()) return invalidIdentity('it resumes a session');
     if (!socket.authorized)
-      return flawed(`its certificate is not accepted (${String(socket.authorizationError)})`);
+      return invalidIdentity(
+        `its certificate is not accepted (${String(socket.authorizationError)})`,
+      );
     const isClient = this.#clientCas === undefined || isSignedBy(certificate, this.#clientCas);
     if (this.#clientCas !== undefined && !isSignedBy(certificate, this.#serverCas))
-      return { ...flawed('its certificate is not signed by the CA of the servers'), isClient };
-    return { names: tlsNames(certificate.subjectAltName), flaw: undefined, isClient };
+      return {
+        ...invalidIdentity('its certificate is not signed by the CA of the servers'),
+        isClient,
+      };
+    return {
+      names: serverNamesIn(certificate.subjectAltName),
+      certificateError: undefined,
+      isClient,
+    };
   }
 
   /** Returns an error message if this side's certificate is unusable for the given server. */
-  flawFor(clusterId: string, serverId: ServerId): string | undefined {
+  validateOwnCertificate(clusterId: string, serverId: ServerId): string | undefined {
     const { cert, key } = this.#options;
     const name = certificateName(clusterId, serverId);
     if (cert === undefined || key === undefined)
       return `a server needs a certificate for ${name} and its key; give tls both cert and key`;
     const { subjectAltName = 'none', validTo } = new X509Certificate(cert);
-    if (!isCertified(tlsNames(subjectAltName), clusterId, serverId))
+    if (!isCertified(serverNamesIn(subjectAltName), clusterId, serverId))
       return `the certificate of this server is not for ${name}: its names are ${subjectAltName}`;
     if (Date.parse(validTo) < Date.now())
       return `the certificate of this server expired on ${validTo}; give it a newer one`;
     return undefined;
   }
 
-  #common() {
+  #commonOptions() {
     const { cert, key } = this.#options;
     return { cert, key, minVersion: 'TLSv1.3' } as const;
   }
 
-  #use(options: TlsOptions): void {
+  #install(options: TlsOptions): void {
     const { ca, cert, key, clientCa } = options;
     try {
       createSecureContext({ ca, cert, key });
       this.#serverCas = certificatesIn(ca);
       this.#clientCas = clientCa === undefined ? undefined : certificatesIn(clientCa);
     } catch (error) {
-      throw unusable('tls cannot be used', error);
+      throw wrapError('tls cannot be used', error);
     }
     this.#options = options;
-    this.#edition++;
+    this.#generation++;
   }
 }
 
-function unusable(what: string, cause: unknown): Error {
-  return new Error(`${what}: ${(cause as Error).message}`, { cause });
+function wrapError(context: string, cause: unknown): Error {
+  return new Error(`${context}: ${(cause as Error).message}`, { cause });
 }
 
-function flawed(flaw: string): Proof {
-  return { names: new Set(), flaw, isClient: false };
+function invalidIdentity(certificateError: string): PeerIdentity {
+  return { names: new Set(), certificateError, isClient: false };
 }
 
-function ask(source: TlsSource): TlsOptions {
+function loadOptions(source: TlsSource): TlsOptions {
   try {
     return typeof source === 'function' ? source() : source;
   } catch (error) {
-    throw unusable('tls cannot be loaded', error);
+    throw wrapError('tls cannot be loaded', error);
   }
 }
 

@@ -5,7 +5,7 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 
 /** A certificate and its key, as PEM text. */
-export interface Certified {
+export interface CertificateWithKey {
   readonly cert: string;
   readonly key: string;
 }
@@ -21,7 +21,7 @@ export interface Claims {
 /** A test certificate authority. */
 export interface Authority {
   readonly cert: string;
-  issue(claims: Claims): Certified;
+  issue(claims: Claims): CertificateWithKey;
 }
 
 /** Creates a self-signed certificate authority. */
@@ -31,10 +31,10 @@ export function authority(name: string): Authority {
   return {
     cert: certificate(issuer, name, keys.publicKey, {}, true),
     issue(claims) {
-      const own = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+      const leafKeys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
       return {
-        cert: certificate(issuer, 'leaf', own.publicKey, claims, false),
-        key: own.privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
+        cert: certificate(issuer, 'leaf', leafKeys.publicKey, claims, false),
+        key: leafKeys.privateKey.export({ type: 'pkcs8', format: 'pem' }) as string,
       };
     },
   };
@@ -55,23 +55,23 @@ function certificate(
     ...dnsNames.map((dns) => der(0x82, ascii(dns))),
   ];
   const constraints = extension(19, der(0x30, isCa ? der(0x01, [0xff]) : []));
-  const alternatives = names.length === 0 ? [] : extension(17, der(0x30, names.flat()));
+  const altNames = names.length === 0 ? [] : extension(17, der(0x30, names.flat()));
   const signed = der(0x30, [
     ...der(0xa0, der(0x02, [2])),
     ...der(0x02, [0x40, ++lastSerial >> 8, lastSerial & 0xff]),
     ...ecdsaWithSha256,
-    ...nameOf(issuer.name),
+    ...distinguishedName(issuer.name),
     ...der(
       0x30,
       years.flatMap((year) => der(0x18, ascii(`${year}0101000000Z`))),
     ),
-    ...nameOf(subject),
+    ...distinguishedName(subject),
     ...publicKey.export({ type: 'spki', format: 'der' }),
-    ...der(0xa3, der(0x30, [...constraints, ...alternatives])),
+    ...der(0xa3, der(0x30, [...constraints, ...altNames])),
   ]);
   const signature = sign('sha256', Uint8Array.from(signed), issuer.key);
-  const whole = der(0x30, [...signed, ...ecdsaWithSha256, ...der(0x03, [0, ...signature])]);
-  const lines = Buffer.from(whole)
+  const encoded = der(0x30, [...signed, ...ecdsaWithSha256, ...der(0x03, [0, ...signature])]);
+  const lines = Buffer.from(encoded)
     .toString('base64')
     .match(/.{1,64}/gu)!;
   return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
@@ -91,7 +91,7 @@ function extension(number: number, value: readonly number[]): number[] {
 }
 
 /** Encodes a distinguished name that has only a common name. */
-function nameOf(commonName: string): number[] {
+function distinguishedName(commonName: string): number[] {
   const attribute = [...der(0x06, [0x55, 0x04, 0x03]), ...der(0x0c, ascii(commonName))];
   return der(0x30, der(0x31, der(0x30, attribute)));
 }
