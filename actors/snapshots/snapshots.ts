@@ -46,9 +46,8 @@ import { folderRemedy } from '../store/remedy.js';
 import type { Clock } from '../time/clock.js';
 import type { TurnLimits } from '../turnLimits.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
-import { SnapshotReceiver } from './snapshotReceiving.js';
 import { type RestoreCallback, restoreSnapshot } from './snapshotRestoring.js';
-import { SnapshotSender } from './snapshotSending.js';
+import { SnapshotReceiver, SnapshotSender } from './snapshotSending.js';
 import { SnapshotTaker } from './snapshotTaking.js';
 
 export interface SnapshotsOptions {

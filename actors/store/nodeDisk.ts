@@ -1,18 +1,21 @@
-/** The `Disk` port on `node:fs`: folder operations, preallocation and random-access reads. */
+/** The `Disk` port on `node:fs`: folder operations. File I/O is in `nodeDiskFile.ts`. */
 import * as fs from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import path, { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { useNativeCrc32 } from '../wire/crc32.js';
 import type { Disk, DiskFile, Done, GrowingFile, HasTime, ReadableFile, Release } from './disk.js';
 import { openDirectWrites } from './nodeDirectWrites.js';
 import { type NodeDiskError, nodeDiskError } from './nodeDiskError.js';
-import { NodeDiskFile, writeAll, writeThroughFlags } from './nodeDiskFile.js';
-import { NodeGrowingFile } from './nodeDiskGrowing.js';
+import {
+  fillWithZeros,
+  NodeDiskFile,
+  NodeGrowingFile,
+  openToRead,
+  writeAll,
+  writeThroughFlags,
+} from './nodeDiskFile.js';
 import { lockFileName, lockFolder } from './nodeDiskLock.js';
-import { openToRead } from './nodeDiskReading.js';
-import { fillWithZeros } from './nodeDiskZeros.js';
 import { folderWarning } from './nodeFolderCaveat.js';
-import { makeFolder } from './nodeMakeFolder.js';
 
 const noBytes = new Uint8Array(0);
 /** File mode: readable and writable by the owner only. */
@@ -204,4 +207,40 @@ function ancestorFolders(path: string, firstCreated: string): string[] {
     folders.push(folder);
   }
   return folders;
+}
+
+const ownerOnly = { mode: 0o700 } as const;
+
+/**
+ * Creates `folder` and its missing ancestors. Calls back with the topmost folder that it created,
+ * or with undefined if all existed. Node's recursive `mkdir` is avoided because it loops forever if
+ * a file system returns ENOENT although the parent exists, as `/proc` does.
+ */
+export function makeFolder(
+  folder: string,
+  done: (error: NodeJS.ErrnoException | null, firstCreated?: string) => void,
+): void {
+  fs.mkdir(folder, ownerOnly, (error) => {
+    if (error === null) return done(null, folder);
+    if (error.code === 'EEXIST') return assertFolder(folder, error, done);
+    const parent = path.dirname(folder);
+    if (error.code !== 'ENOENT' || parent === folder) return done(error);
+    makeFolder(parent, (parentError, firstCreated) => {
+      if (parentError !== null) return done(parentError);
+      fs.mkdir(folder, ownerOnly, (retryError) =>
+        retryError === null || retryError.code === 'EEXIST'
+          ? done(null, firstCreated ?? folder)
+          : done(retryError),
+      );
+    });
+  });
+}
+
+/** Fails with `error` if the existing entry is not a folder. */
+function assertFolder(
+  folder: string,
+  error: NodeJS.ErrnoException,
+  done: (error: NodeJS.ErrnoException | null) => void,
+): void {
+  fs.stat(folder, (statError, stats) => done(statError ?? (stats.isDirectory() ? null : error)));
 }

@@ -1,5 +1,6 @@
 /**
- * The writable files of `nodeDisk`: write-through segment files and append-only temporary files.
+ * File I/O of `nodeDisk`: write-through segment files, append-only temporary files, random-access
+ * reads and preallocation.
  *
  * With a write-through descriptor (`O_DSYNC`), a write and its sync take one round trip through the
  * thread pool. Median cost of writing 200 bytes to preallocated space:
@@ -13,7 +14,8 @@
  * writeSync with O_DSYNC takes 95 us, but a stalled disk would then block the event loop.
  */
 import * as fs from 'node:fs';
-import type { DiskFile, Done } from './disk.js';
+import { join } from 'node:path';
+import type { DiskFile, Done, GrowingFile, HasTime, ReadableFile } from './disk.js';
 import type { DirectWrites } from './nodeDirectWrites.js';
 import { nodeDiskError } from './nodeDiskError.js';
 
@@ -70,4 +72,172 @@ export function writeAll(
     if (error !== null || bytesWritten === bytes.length) done(error);
     else writeAll(descriptor, offset + bytesWritten, bytes.subarray(bytesWritten), done);
   });
+}
+
+const noBytes = new Uint8Array(0);
+/** A single `fs.read` is limited to less than 2 GiB. */
+const readBytesMax = 1024 ** 3;
+const noReadableFile = undefined as unknown as ReadableFile;
+
+/** Opens the file at `path` for reading. `folder` and `name` are used in error messages. */
+export function openToRead(
+  path: string,
+  folder: string,
+  name: string,
+  done: Done<ReadableFile>,
+): void {
+  const toDiskError = (error: NodeJS.ErrnoException): Error =>
+    nodeDiskError(error, `read ${name}`, folder);
+  fs.open(path, 'r', (openError, descriptor) => {
+    if (openError !== null) return done(toDiskError(openError), noReadableFile);
+    fs.fstat(descriptor, (error, stats) => {
+      if (error === null)
+        done(undefined, new NodeReadableFile(descriptor, stats.size, toDiskError));
+      else fs.close(descriptor, () => done(toDiskError(error), noReadableFile));
+    });
+  });
+}
+
+class NodeReadableFile implements ReadableFile {
+  readonly length: number;
+  readonly #descriptor: number;
+  readonly #toDiskError: (error: NodeJS.ErrnoException) => Error;
+
+  constructor(
+    descriptor: number,
+    length: number,
+    toDiskError: (error: NodeJS.ErrnoException) => Error,
+  ) {
+    this.#descriptor = descriptor;
+    this.length = length;
+    this.#toDiskError = toDiskError;
+  }
+
+  read(offset: number, length: number, done: Done<Uint8Array>): void {
+    const readLength = Math.max(0, Math.min(length, this.length - offset));
+    if (readLength === 0) return done(undefined, noBytes);
+    this.#fill(new Uint8Array(readLength), 0, offset, done);
+  }
+
+  close(done: () => void): void {
+    fs.close(this.#descriptor, () => done());
+  }
+
+  /**
+   * Fills `bytes`, continuing after short reads. A read of 0 bytes means the file was truncated.
+   */
+  #fill(bytes: Uint8Array, filledBytes: number, offset: number, done: Done<Uint8Array>): void {
+    const remainingBytes = bytes.length - filledBytes;
+    const chunkBytes = Math.min(remainingBytes, readBytesMax);
+    fs.read(this.#descriptor, bytes, filledBytes, chunkBytes, offset, (error, bytesRead) => {
+      if (error !== null) done(this.#toDiskError(error), noBytes);
+      else if (bytesRead === remainingBytes) done(undefined, bytes);
+      else if (bytesRead === 0) done(undefined, bytes.subarray(0, filledBytes));
+      else this.#fill(bytes, filledBytes + bytesRead, offset + bytesRead, done);
+    });
+  }
+}
+
+const largeZeroChunk = new Uint8Array(1024 * 1024);
+const smallZeroChunk = largeZeroChunk.subarray(0, 256 * 1024);
+const throttlePauseMs = 10;
+
+/**
+ * Preallocates a new file by writing zeros. Merely reserving the space would add a metadata update
+ * to the first sync of each block.
+ *
+ * Each chunk is synced at once, because log writes queue behind earlier disk writes. All servers
+ * preallocate at the same log position, so a quorum cannot mask that delay. While `hasTime` allows
+ * it, chunks are therefore small and separated by pauses.
+ */
+export function fillWithZeros(
+  descriptor: number,
+  size: number,
+  hasTime: HasTime | undefined,
+  done: fs.NoParamCallback,
+): void {
+  const write = (offset: number, chunk: Uint8Array): void =>
+    writeAll(descriptor, offset, chunk.subarray(0, size - offset), (writeError) => {
+      if (writeError !== null) return done(writeError);
+      fs.fdatasync(descriptor, (syncError) => {
+        if (syncError === null) fillFrom(offset + chunk.length);
+        else done(syncError);
+      });
+    });
+  const fillFrom = (offset: number): void => {
+    if (offset >= size) done(null);
+    else if (hasTime?.(offset) === true) setTimeout(write, throttlePauseMs, offset, smallZeroChunk);
+    else write(offset, largeZeroChunk);
+  };
+  fillFrom(0);
+}
+
+/**
+ * A growing file is synced after this many bytes. Syncs are kept small because they delay writes to
+ * the log.
+ */
+const unsyncedBytesMax = 1024 * 1024;
+
+export interface GrowingFileOptions {
+  readonly folder: string;
+  readonly name: string;
+  readonly descriptor: number;
+  /** Syncs the folder, which makes a rename durable. */
+  readonly syncFolder: (done: (error: Error | undefined) => void) => void;
+}
+
+export class NodeGrowingFile implements GrowingFile {
+  readonly #folder: string;
+  readonly #name: string;
+  readonly #descriptor: number;
+  readonly #syncFolder: GrowingFileOptions['syncFolder'];
+  #length = 0;
+  #unsyncedBytes = 0;
+
+  constructor({ folder, name, descriptor, syncFolder }: GrowingFileOptions) {
+    this.#folder = folder;
+    this.#name = name;
+    this.#descriptor = descriptor;
+    this.#syncFolder = syncFolder;
+  }
+
+  write(bytes: Uint8Array, done: Done): void {
+    writeAll(this.#descriptor, this.#length, bytes, (error) => {
+      if (error !== null) return done(this.#toDiskError(error, this.#name));
+      this.#length += bytes.length;
+      this.#unsyncedBytes += bytes.length;
+      if (this.#unsyncedBytes < unsyncedBytesMax) return done(undefined);
+      this.#unsyncedBytes = 0;
+      fs.fdatasync(this.#descriptor, (failure) =>
+        done(failure === null ? undefined : this.#toDiskError(failure, this.#name)),
+      );
+    });
+  }
+
+  commit(name: string, done: Done): void {
+    const fail = (error: NodeJS.ErrnoException): void =>
+      fs.unlink(this.#path(this.#name), () => done(this.#toDiskError(error, name)));
+    fs.fsync(this.#descriptor, (syncError) => {
+      fs.close(this.#descriptor, (closeError) => {
+        const error = syncError ?? closeError ?? null;
+        if (error !== null) return fail(error);
+        fs.rename(this.#path(this.#name), this.#path(name), (failure) => {
+          if (failure === null) this.#syncFolder(done);
+          else fail(failure);
+        });
+      });
+    });
+  }
+
+  abandon(done: () => void): void {
+    fs.close(this.#descriptor, () => fs.unlink(this.#path(this.#name), () => done()));
+  }
+
+  #path(name: string): string {
+    return join(this.#folder, name);
+  }
+
+  #toDiskError(error: NodeJS.ErrnoException, name: string): Error {
+    return nodeDiskError(error, `write ${name}`, this.#folder);
+  }
 }

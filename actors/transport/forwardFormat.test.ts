@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteWriter } from '../wire/bytes.js';
-import { predictMessageBytes } from '../wire/expectedBytes.js';
+import { predictMessageBytes } from '../wire/frameFragments.js';
 import { WireError } from '../wire/wireError.js';
 import {
   decodeAnswer,

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Handshake } from './handshake.js';
-import { ClientHandshake } from './handshakeClient.js';
+import { ClientHandshake, Handshake } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
 import {
   certificateName,
@@ -164,7 +163,7 @@ describe('a certificate', () => {
     [
       'that is invalid',
       { ...certifiedIdentity([]), certificateError: 'it is too old' },
-      /is not authenticated.*too old; it/,
+      /is not verified.*too old; it/,
     ],
   ])('%s does not authenticate a server', (_, peerIdentity, reason) => {
     for (const kind of ['raft', 'forward'] as const)

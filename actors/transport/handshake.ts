@@ -6,12 +6,14 @@
  * votes and acknowledged entries, and could elect a second leader, so it is rejected until an
  * operator intervenes. Clients are anonymous, and may only send requests.
  */
+
 import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
 import { oneLine, quoted } from '../oneLine.js';
 import { wireVersion } from '../wire/wire.js';
 import type { ConnectionKind, HandshakeReply, Hello } from './handshakeFormat.js';
 import {
+  certificateName,
   isCertified,
   type PeerIdentity,
   plainTextIdentity,
@@ -250,4 +252,51 @@ export function validateAcceptance(reply: HandshakeReply): string | undefined {
   if (reply.version >= wireVersions.lowest && reply.version <= wireVersions.highest)
     return undefined;
   return `it chose wire version ${reply.version}, which this release does not support`;
+}
+
+/**
+ * A native client's side of one handshake. It accepts any server of its cluster. With TLS, it sends
+ * its token only after the server's certificate has been verified.
+ */
+export class ClientHandshake implements DialerHandshake {
+  readonly #clusterId: string;
+  readonly #token: string;
+  featureLevel: number | undefined;
+
+  /** `token` is empty if the client has none. */
+  constructor(clusterId: string, token: string) {
+    this.#clusterId = clusterId;
+    this.#token = token;
+  }
+
+  hello(): Hello {
+    return {
+      lowestVersion: wireVersions.lowest,
+      highestVersion: wireVersions.highest,
+      kind: 'client',
+      clusterId: this.#clusterId,
+      serverId: '',
+      storeId: '',
+      receiverId: '',
+      ...selfDescription,
+      token: this.#token,
+      founding: '',
+      address: '',
+      configurationIndex: 0,
+      wallMs: 0,
+    };
+  }
+
+  validatePeerIdentity({ names }: PeerIdentity): string | undefined {
+    if (names === undefined || isCertified(names, this.#clusterId, '')) return undefined;
+    const namePrefix = certificateName(this.#clusterId, '');
+    return `its certificate is for no server of this cluster: it needs the name ${namePrefix}<id>`;
+  }
+
+  validateReply(reply: HandshakeReply, peerIdentity: PeerIdentity): string | undefined {
+    const reason = validateAcceptance(reply);
+    if (reason !== undefined || reply.type === 'refused') return reason;
+    this.featureLevel = reply.featureLevel;
+    return validateServerIdentity(peerIdentity, this.#clusterId, reply.serverId);
+  }
 }

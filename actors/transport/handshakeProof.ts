@@ -54,7 +54,7 @@ export function validateServerIdentity(
   const name = certificateName(clusterId, serverId);
   if (isCertified(names, clusterId, serverId)) return undefined;
   if (certificateError !== undefined)
-    return `${server} is not authenticated: ${certificateError}; it needs a certificate for ${name}`;
+    return `${server} is not verified: ${certificateError}; it needs a certificate for ${name}`;
   const presentedNames = names.size === 0 ? 'no server' : [...names].map(quoted).join(', ');
   return `${server} comes with a certificate for ${presentedNames}; it needs one for ${name}`;
 }

@@ -5,6 +5,8 @@
  * Messages are passed by reference, asynchronously, and in order on each link. All messages sent in
  * one tick share one `defer`. Servers perform the same handshake as over TCP, and links can be cut.
  */
+
+import type { Subject } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 import { Subject } from '../observing/subject.js';
@@ -12,10 +14,10 @@ import type { Clock } from '../time/clock.js';
 import { Handshake } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
 import { plainTextIdentity } from './handshakeProof.js';
-import { MemoryForwardStream } from './memoryForwardStream.js';
-import { DeliveryQueue } from './memoryPost.js';
+import { answers, PendingAnswers, requestsMaxDefault, type TakeAnswer } from './pendingAnswers.js';
 import type {
   Forwarded,
+  ForwardRequest,
   ForwardStream,
   Newcomer,
   Reach,
@@ -234,6 +236,138 @@ class MemoryTransport implements Transport {
   #emitNotice(notice: TransportNotice): void {
     this.#network.queue.run(() => {
       if (this.isOpen) this.notices$.next(notice);
+    });
+  }
+}
+
+/** The destination of a message. */
+interface Receiver {
+  receive(message: Message): void;
+}
+
+/** Delivers the messages and tasks of all links in order, once per tick, never synchronously. */
+class DeliveryQueue {
+  readonly #defer: Clock['defer'];
+  /** Parallel arrays avoid allocating an object per message. */
+  #receivers: Receiver[] = [];
+  #messages: Message[] = [];
+  #tasks: (() => void)[] = [];
+  #isDeliveryScheduled = false;
+
+  constructor(defer: Clock['defer']) {
+    this.#defer = defer;
+  }
+
+  /** Delivers `message` in a later tick, after all earlier messages. */
+  send(to: Receiver, message: Message): void {
+    this.#receivers.push(to);
+    this.#messages.push(message);
+    if (!this.#isDeliveryScheduled) this.#scheduleDelivery();
+  }
+
+  /**
+   * Runs `task` in a later tick, after earlier tasks and after the messages queued in this tick.
+   */
+  run(task: () => void): void {
+    this.#tasks.push(task);
+    if (!this.#isDeliveryScheduled) this.#scheduleDelivery();
+  }
+
+  #scheduleDelivery(): void {
+    this.#isDeliveryScheduled = true;
+    this.#defer(() => this.#deliver());
+  }
+
+  #deliver(): void {
+    const receivers = this.#receivers;
+    const messages = this.#messages;
+    const tasks = this.#tasks;
+    this.#receivers = [];
+    this.#messages = [];
+    this.#tasks = [];
+    this.#isDeliveryScheduled = false;
+    for (let i = 0; i < receivers.length; i++) receivers[i]!.receive(messages[i]!);
+    for (const task of tasks) task();
+  }
+}
+
+/** The transport at one end of a stream. Closing it closes the stream. */
+interface StreamEnd {
+  readonly serverId: ServerId;
+  readonly isOpen: boolean;
+  readonly forwarded$: Subject<Forwarded>;
+  addStream(stream: MemoryForwardStream): void;
+  removeStream(stream: MemoryForwardStream): void;
+}
+
+/** An in-process forward stream, with the same guarantees as one over TCP. */
+class MemoryForwardStream implements ForwardStream {
+  readonly #queue: DeliveryQueue;
+  readonly #from: StreamEnd;
+  readonly #to: StreamEnd | undefined;
+  readonly #term: number;
+  readonly #pending = new PendingAnswers();
+  /** By request id, the callback to run if the stream closes before the response. */
+  readonly #disconnectCallbacks = new Map<number, () => void>();
+  #isOpen: boolean;
+
+  /** If `to` is undefined, the stream is closed from the start. */
+  constructor(queue: DeliveryQueue, from: StreamEnd, to: StreamEnd | undefined, term: number) {
+    this.#queue = queue;
+    this.#from = from;
+    this.#to = to;
+    this.#term = term;
+    this.#isOpen = to !== undefined;
+    if (to !== undefined) for (const end of [from, to]) end.addStream(this);
+  }
+
+  isBetween(serverA: ServerId, serverB: ServerId): boolean {
+    const ends = [this.#from.serverId, this.#to?.serverId];
+    return ends.includes(serverA) && ends.includes(serverB);
+  }
+
+  request(request: ForwardRequest, onResponse: TakeAnswer): void {
+    if (!this.#isOpen) return this.#queue.run(() => onResponse(answers.notConnected));
+    if (this.#pending.size >= requestsMaxDefault)
+      return this.#queue.run(() => onResponse(answers.overloaded));
+    const id = this.#pending.add(onResponse);
+    this.#queue.run(() => this.#deliver(id, request));
+  }
+
+  close(): void {
+    this.#isOpen = false;
+    this.#from.removeStream(this);
+    this.#to?.removeStream(this);
+    const callbacks = [...this.#disconnectCallbacks.values()];
+    this.#disconnectCallbacks.clear();
+    for (const run of callbacks) this.#queue.run(run);
+    this.#pending.settleAll(answers.streamEnded);
+  }
+
+  #deliver(id: number, request: ForwardRequest): void {
+    if (!this.#isOpen) return;
+    const { forwarded$ } = this.#to!;
+    if (!forwarded$.observed) return void this.#pending.settle(id, answers.nobodyListens);
+    const { kind, sessionId, sequence, firstUnacknowledged, bytes, answerBytesMax } = request;
+    let hasResponded = false;
+    forwarded$.next({
+      kind,
+      sessionId,
+      sequence,
+      firstUnacknowledged,
+      bytes,
+      answerBytesMax,
+      term: this.#term,
+      answer: (response) => {
+        hasResponded = true;
+        this.#disconnectCallbacks.delete(id);
+        this.#queue.run(() => this.#pending.settle(id, response));
+      },
+      whenGone: (run) => {
+        if (hasResponded) return;
+        if (this.#isOpen) this.#disconnectCallbacks.set(id, run);
+        else this.#queue.run(run);
+      },
     });
   }
 }

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { proposal } from '../../machines/entry.js';
 import type { AppendEntriesRequest } from '../../machines/messages.js';
 import { ByteWriter } from './bytes.js';
-import { predictMessageBytes } from './expectedBytes.js';
+import { predictMessageBytes } from './frameFragments.js';
 import { encodeMessage } from './wire.js';
 
 it('predicts the length of a message with one entry, and returns 0 for others', () => {

@@ -20,7 +20,6 @@ import { crc32 } from '../../wire/crc32.js';
 import { type Identity, StoreDamaged } from '../logStore.js';
 import { folderRemedy } from '../remedy.js';
 import { countZeroSectors, isZero, sectorBytes, sectorEnd } from '../sectors.js';
-import { type ReconciledLog, reconcileWithSnapshot } from './walConnection.js';
 import {
   type BatchEnd,
   type BatchHeader,
@@ -33,7 +32,7 @@ import {
   segmentHeaderBytes,
   segmentName,
 } from './walFormat.js';
-import { WalReplay } from './walReplay.js';
+import { type ReconciledLog, reconcileWithSnapshot, WalReplay } from './walReplay.js';
 import { snapshotName } from './walSnapshotName.js';
 
 /** The contents of a segment file. */

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { LogBase } from '../../../machines/log.js';
 import { ByteReader, ByteWriter } from '../../wire/bytes.js';
-import { reconcileWithSnapshot } from './walConnection.js';
 import { entry, nonZeroBytes } from './walHistory.fixture.js';
 import {
   type Checkpoint,
@@ -11,7 +10,7 @@ import {
   writeKnownStoreRecord,
   writeVoteRecord,
 } from './walRecords.js';
-import { WalReplay } from './walReplay.js';
+import { reconcileWithSnapshot, WalReplay } from './walReplay.js';
 
 /** Compact description of a record. */
 type RecordSpec =

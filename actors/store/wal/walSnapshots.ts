@@ -1,9 +1,9 @@
 /** Creates, opens and deletes the snapshot files of a data folder. */
+
 import type { LogBase } from '../../../machines/log.js';
-import type { Disk, Done, ReadableFile } from '../disk.js';
+import type { Disk, Done, GrowingFile, ReadableFile } from '../disk.js';
 import type { SnapshotReader, SnapshotWriter } from '../logStore.js';
 import { isNewerSnapshot, snapshotName, snapshotPartName } from './walSnapshotName.js';
-import { WalSnapshotWriter } from './walSnapshotWriter.js';
 
 /** A reader, writer or pending open that must be ended when the store closes. */
 interface OpenHandle {
@@ -155,4 +155,82 @@ function newestFirst(a: LogBase, b: LogBase): number {
 
 function isSameBase(a: LogBase, b: LogBase): boolean {
   return a.index === b.index && a.term === b.term;
+}
+
+/** Writes a snapshot to a temporary file and renames it on commit. Removes the file on failure. */
+class WalSnapshotWriter implements SnapshotWriter {
+  /** Undefined once the file is committed or removed. */
+  #file: GrowingFile | undefined;
+  readonly #name: string;
+  /** Called once, when the file is closed. */
+  readonly #onClosed: (isCommitted: boolean) => void;
+  /** Whether a file operation is in flight. */
+  #isBusy = false;
+  #isAbandoned = false;
+  #closeCallbacks: (() => void)[] = [];
+
+  /** `name` is the final name of the snapshot file. */
+  constructor(file: GrowingFile, name: string, onClosed: (isCommitted: boolean) => void) {
+    this.#file = file;
+    this.#name = name;
+    this.#onClosed = onClosed;
+  }
+
+  write(bytes: Uint8Array, done: Done): void {
+    const file = this.#file;
+    if (file === undefined || this.#isBusy) return done(this.#usageError());
+    this.#isBusy = true;
+    file.write(bytes, (error) => {
+      this.#isBusy = false;
+      if (error === undefined && !this.#isAbandoned) return done(undefined);
+      this.#remove(file, () => done(error ?? this.#usageError()));
+    });
+  }
+
+  commit(done: Done): void {
+    const file = this.#file;
+    if (file === undefined || this.#isBusy) return done(this.#usageError());
+    this.#isBusy = true;
+    // The rename is atomic, and cannot be abandoned once it has started.
+    file.commit(this.#name, (error) => {
+      this.#isBusy = false;
+      this.#markClosed(error === undefined);
+      done(error);
+    });
+  }
+
+  abandon(): void {
+    this.end(() => {});
+  }
+
+  /** Abandons the snapshot, and calls back once its file is closed. */
+  end(done: () => void): void {
+    const file = this.#file;
+    if (file === undefined) return done();
+    this.#closeCallbacks.push(done);
+    if (this.#isAbandoned) return;
+    this.#isAbandoned = true;
+    if (!this.#isBusy) this.#remove(file, () => {});
+  }
+
+  #remove(file: GrowingFile, done: () => void): void {
+    this.#isAbandoned = true;
+    this.#isBusy = true;
+    file.abandon(() => {
+      this.#isBusy = false;
+      this.#markClosed(false);
+      done();
+    });
+  }
+
+  #markClosed(isCommitted: boolean): void {
+    this.#file = undefined;
+    this.#onClosed(isCommitted);
+    for (const done of this.#closeCallbacks.splice(0)) done();
+  }
+
+  #usageError(): Error {
+    const reason = this.#isBusy ? 'calls must not overlap' : 'the snapshot writer is closed';
+    return new Error(`${this.#name}: ${reason}`);
+  }
 }

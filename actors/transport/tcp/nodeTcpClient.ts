@@ -5,23 +5,22 @@
  * Each request is sent at most once. Requests pending on a lost connection get *unknown*; retries
  * are left to the session layer above.
  */
+
 import type { Observable } from 'rxjs';
 import { watchLimits } from '../../applying/watches.js';
+import { decodeReport } from '../../membersFormat.js';
+import type { MemberStatus } from '../../observing/status.js';
 import { Subject } from '../../observing/subject.js';
 import { messageBytesMaxDefault } from '../../wire/frame.js';
-import type { Address } from '../address.js';
-import { ClientHandshake } from '../handshakeClient.js';
+import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
+import { ClientHandshake } from '../handshake.js';
 import { handshakeMsDefault } from '../handshakeFormat.js';
 import { answers, type TakeAnswer } from '../pendingAnswers.js';
 import { PeerErrorReporter } from '../refusals.js';
 import { formatAddress, ServerAddresses } from '../serverAddresses.js';
 import type { ForwardAnswer, ForwardRequest, TransportNotice } from '../transport.js';
-import {
-  advertisedAddresses,
-  parseSeedAddresses,
-  type TcpClientOptions,
-} from './nodeTcpClientOptions.js';
 import { dial } from './nodeTcpDial.js';
+import { plainTextFlaw, validateToken } from './nodeTcpFlaw.js';
 import {
   respondAsync,
   type StreamLimits,
@@ -29,9 +28,49 @@ import {
   tooManyWatches,
 } from './nodeTcpForwardStream.js';
 import { watchesMaxDefault } from './nodeTcpLimits.js';
-import { TlsCredentials } from './nodeTls.js';
+import { TlsCredentials, type TlsSource } from './nodeTls.js';
 
-export type { TcpClientOptions } from './nodeTcpClientOptions.js';
+/** Options of the native client. Sizes are in bytes, times in ms. */
+export interface TcpClientOptions {
+  /** Seed addresses of some servers, as `host:port`. The client starts with a random one. */
+  readonly servers: readonly string[];
+  /** The id of the cluster. */
+  readonly cluster: string;
+  /** TLS settings: the servers' CA, and a client certificate unless `token` is used. */
+  readonly tls?: TlsSource;
+  /** The secret that the servers are configured with as `clientToken`. */
+  readonly token?: string;
+  /** Allows unencrypted connections to other machines when `tls` is not set. */
+  readonly plainTextBeyondLoopback?: boolean;
+  /** Timeout for connecting and completing the handshake. Default: 5,000. */
+  readonly handshakeMs?: number;
+  /** Minimum delay before dialing the next server after a failure. Default: 20. */
+  readonly reconnectMinMs?: number;
+  /** Maximum of that delay, which grows with repeated failures. Default: 500. */
+  readonly reconnectMaxMs?: number;
+  /**
+   * Minimum interval between server switches. The client switches when a server responds *not
+   * done*, for example because it knows no leader. Default: 1,000.
+   */
+  readonly stayMs?: number;
+  /**
+   * Timeout after which a server that responds to no pending request is dropped. Default: 10,000.
+   */
+  readonly silenceMs?: number;
+  /** Limit on unsent bytes. Beyond it, requests get *not done*. Default: 16 MiB. */
+  readonly queueBytesMax?: number;
+  /** Maximum size of a request or response; must match the servers. Default: 16 MiB. */
+  readonly messageBytesMax?: number;
+  /** Limit on pending requests. Beyond it, requests get *not done*. Default: 4,096. */
+  readonly requestsMax?: number;
+  /** Separate limit on pending watches. Beyond it, watches get *not done*. Default: 4,096. */
+  readonly watchesMax?: number;
+  /**
+   * How long servers hold an idle watch (their `watches.holdMs`). Added to `silenceMs` while only
+   * watches are pending. Default: 25,000.
+   */
+  readonly watchHoldMs?: number;
+}
 
 /** Sends a client's requests to a cluster. */
 export interface TcpClientPort {
@@ -256,4 +295,36 @@ class TcpClient implements TcpClientPort {
     if (this.#socketCount > 0) return;
     for (const done of this.#closeCallbacks.splice(0)) done();
   }
+}
+
+/** Returns the voters' addresses in a members report, except those that the options forbid. */
+export function advertisedAddresses(report: Uint8Array, options: TcpClientOptions): Address[] {
+  return membersIn(report).flatMap(({ address, role }) => {
+    const parsed = role === 'voter' ? parseAddress(address) : undefined;
+    if (parsed === undefined) return [];
+    return plainTextFlaw(options, [['of a server', parsed]]) === undefined ? [parsed] : [];
+  });
+}
+
+/** Returns no members for a malformed report, so that the known addresses stay in use. */
+function membersIn(report: Uint8Array): readonly MemberStatus[] {
+  try {
+    return decodeReport(report).members;
+  } catch {
+    return [];
+  }
+}
+
+/** Validates the options and returns the seed addresses. Throws for invalid options. */
+function parseSeedAddresses(options: TcpClientOptions): Address[] {
+  if (options.servers.length === 0) throw new Error('a client needs the address of a server');
+  const addresses = options.servers.map((text) => {
+    const address = parseAddress(text);
+    if (address === undefined) throw new Error(invalidAddressMessage('of a server', text));
+    return address;
+  });
+  const labeledAddresses = addresses.map((address): [string, Address] => ['of a server', address]);
+  const error = plainTextFlaw(options, labeledAddresses) ?? validateToken(options.token);
+  if (error !== undefined) throw new Error(error);
+  return addresses;
 }

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { encodeReport } from '../../membersFormat.js';
 import type { MemberStatus } from '../../observing/status.js';
-import { advertisedAddresses } from './nodeTcpClientOptions.js';
+import { advertisedAddresses } from './nodeTcpClient.js';
 
 const options = { cluster: 'main', servers: ['127.0.0.1:1'] };
 

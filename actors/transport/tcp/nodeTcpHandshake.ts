@@ -1,4 +1,6 @@
 /** Runs the handshake over a TCP connection: one frame in each direction, within a timeout. */
+import type { ServerId } from '../../../machines/entry.js';
+import type { Address } from '../address.js';
 import type { DialerHandshake } from '../handshake.js';
 import {
   decodeHello,
@@ -8,6 +10,7 @@ import {
   type Hello,
 } from '../handshakeFormat.js';
 import type { PeerIdentity } from '../handshakeProof.js';
+import type { Newcomer, Transport } from '../transport.js';
 import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import type { OutgoingConnection } from './nodeTcpDial.js';
@@ -99,4 +102,32 @@ function awaitDisconnect(timer: NodeJS.Timeout): ConnectionHandler {
     onMessage: () => {},
     onEnd: () => clearTimeout(timer),
   };
+}
+
+/** The callback of `Transport.meet`. */
+export type ProbeCallback = Parameters<NonNullable<Transport['meet']>>[2];
+
+/** Shakes hands with a server that is to be added, and disconnects. Calls back once. */
+export function probeJoiningServer(
+  context: TcpContext,
+  serverId: ServerId,
+  address: Address,
+  done: ProbeCallback,
+): void {
+  let joiningInfo: Newcomer | undefined;
+  const dialer = context.handshake.joinHandshake(serverId, (info) => {
+    joiningInfo = info;
+  });
+  const outgoing = context.dial(address);
+  runDialerHandshake(outgoing, dialer, context.limits.handshakeMs, (rejection) => {
+    outgoing.connection.handler = { onMessage: () => {}, onEnd: () => {} };
+    outgoing.connection.close('met');
+    if (rejection === undefined) done(undefined, joiningInfo);
+    else done(new Error(isErrorCode(rejection) ? `it does not answer: ${rejection}` : rejection));
+  });
+}
+
+/** Whether `text` is a system error code, such as ECONNREFUSED. */
+function isErrorCode(text: string): boolean {
+  return /^[A-Z_]+$/u.test(text);
 }

@@ -16,7 +16,6 @@ import { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { describeSocketError, listenError } from './nodeTcpError.js';
 import { type IncomingHandshake, runListenerHandshake } from './nodeTcpHandshake.js';
-import { UnauthenticatedSockets } from './nodeTcpStrangers.js';
 
 /** The handlers of accepted connections, by connection kind. */
 export type ConnectionAcceptors = Readonly<
@@ -143,4 +142,43 @@ export class TcpListener {
   #reportError(reason: string): void {
     this.#context.errorReporter.add('the listener', reason);
   }
+}
+
+/**
+ * Connections that have not completed their handshake. At the limit the oldest is evicted, so that
+ * many slow connections cannot lock servers out.
+ */
+class UnauthenticatedSockets {
+  readonly #countMax: number;
+  readonly #onEvict: () => void;
+  /** Oldest first. Keyed by remote address and port, since a TLS connection has two sockets. */
+  readonly #sockets = new Map<string, Socket>();
+
+  /** `onEvict` is called for each evicted connection. */
+  constructor(countMax: number, onEvict: () => void) {
+    this.#countMax = countMax;
+    this.#onEvict = onEvict;
+  }
+
+  add(socket: Socket): void {
+    const key = socketKey(socket);
+    this.#sockets.set(key, socket);
+    socket.once('close', () => {
+      if (this.#sockets.get(key) === socket) this.#sockets.delete(key);
+    });
+    if (this.#sockets.size <= this.#countMax) return;
+    const [oldest] = this.#sockets.entries();
+    this.#sockets.delete(oldest![0]);
+    oldest![1].destroy();
+    this.#onEvict();
+  }
+
+  /** Stops tracking a connection whose handshake succeeded. */
+  remove(socket: Socket): void {
+    this.#sockets.delete(socketKey(socket));
+  }
+}
+
+function socketKey({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress} ${remotePort}`;
 }

@@ -27,10 +27,10 @@ import { DuplicateIdDetector } from './nodeTcpDuplicateIds.js';
 import { createTokenCheck, plainTextFlaw, validateToken } from './nodeTcpFlaw.js';
 import { type ForwardSourceOptions, TcpForwardSource } from './nodeTcpForwardSource.js';
 import { type StreamLimits, TcpForwardStream, unopenedStream } from './nodeTcpForwardStream.js';
+import { type ProbeCallback, probeJoiningServer } from './nodeTcpHandshake.js';
 import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpLimits.js';
-import { TcpLinks } from './nodeTcpLinks.js';
+import { TcpLinks } from './nodeTcpLink.js';
 import { TcpListener } from './nodeTcpListener.js';
-import { type ProbeCallback, probeJoiningServer } from './nodeTcpMeeting.js';
 import { TlsCredentials } from './nodeTls.js';
 
 /** Creates a TCP transport. It does no I/O until `open`, which also reports invalid options. */

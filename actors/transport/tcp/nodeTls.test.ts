@@ -1,9 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { certificateName } from '../handshakeProof.js';
-import { TlsCredentials } from './nodeTls.js';
+import { serverNamesIn, TlsCredentials } from './nodeTls.js';
 import { authority } from './nodeTlsCertificates.fixture.js';
-import { serverNamesIn } from './nodeTlsNames.js';
 
 const ca = authority('the servers');
 const nameOfA = certificateName('north', 'a');

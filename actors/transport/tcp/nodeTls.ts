@@ -9,7 +9,6 @@ import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, createSecureContext, type TLSSocket } from 'node:tls';
 import type { ServerId } from '../../../machines/entry.js';
 import { certificateName, isCertified, type PeerIdentity } from '../handshakeProof.js';
-import { serverNamesIn } from './nodeTlsNames.js';
 
 /** Certificates and a key, as PEM text. */
 export interface TlsOptions {
@@ -187,4 +186,26 @@ function certificatesIn(pem: string): X509Certificate[] {
   const parts = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu);
   if (parts === null) throw new Error('a CA is not a certificate in PEM form');
   return parts.map((part) => new X509Certificate(part));
+}
+
+/**
+ * Matches one name. Node JSON-quotes names that contain a comma or a quote; ignoring the quotes
+ * would let one crafted name pass for several.
+ */
+const altNamePattern = /(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,"]*)/uy;
+
+/** Returns the `raftchart:` URIs in a subject alternative name; none if any of it is malformed. */
+export function serverNamesIn(subjectAltName: string | undefined): ReadonlySet<string> {
+  const text = subjectAltName ?? '';
+  const names = new Set<string>();
+  let offset = 0;
+  while (offset < text.length) {
+    altNamePattern.lastIndex = offset;
+    const match = altNamePattern.exec(text);
+    if (match === null) return new Set();
+    const [matched, kind = '', value = ''] = match;
+    if (kind === 'URI' && value.startsWith('raftchart://')) names.add(value);
+    offset += matched.length;
+  }
+  return names;
 }
