@@ -47,8 +47,8 @@ import type { Clock } from '../time/clock.js';
 import type { TurnLimits } from '../turnLimits.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
 import { type RestoreCallback, restoreSnapshot } from './snapshotRestoring.js';
-import { SnapshotReceiver, SnapshotSender } from './snapshotSending.js';
-import { SnapshotTaker } from './snapshotTaking.js';
+import { SnapshotTaker } from './snapshotTaker.js';
+import { SnapshotReceiver, SnapshotSender } from './snapshotTransfer.js';
 
 export interface SnapshotsOptions {
   readonly store: LogStore;

@@ -15,7 +15,7 @@ import {
   writeThroughFlags,
 } from './nodeDiskFile.js';
 import { lockFileName, lockFolder } from './nodeDiskLock.js';
-import { folderWarning } from './nodeFolderCaveat.js';
+import { folderWarning } from './nodeFolderWarning.js';
 
 const noBytes = new Uint8Array(0);
 /** File mode: readable and writable by the owner only. */

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { ClientHandshake, Handshake } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
+import { certifiedIdentity, handshakeSide, reasonOf } from './handshakeSide.fixture.js';
 import {
   certificateName,
   type PeerIdentity,
   plainTextIdentity,
   validateServerIdentity,
-} from './handshakeProof.js';
-import { certifiedIdentity, handshakeSide, reasonOf } from './handshakeSide.fixture.js';
+} from './peerIdentity.js';
 
 const client: Partial<Hello> = { kind: 'client', serverId: '', storeId: '', receiverId: '' };
 

@@ -12,15 +12,15 @@ import type { ServerId } from '../../machines/entry.js';
 import { oneLine, quoted } from '../oneLine.js';
 import { wireVersion } from '../wire/wire.js';
 import type { ConnectionKind, HandshakeReply, Hello } from './handshakeFormat.js';
+import { KnownServers, type PeerInfo } from './knownServers.js';
+import { peerRejectionPrefix } from './peerErrorReporter.js';
 import {
   certificateName,
   isCertified,
   type PeerIdentity,
   plainTextIdentity,
   validateServerIdentity,
-} from './handshakeProof.js';
-import { KnownServers, type PeerInfo } from './knownServers.js';
-import { peerRejectionPrefix } from './refusals.js';
+} from './peerIdentity.js';
 import type { Newcomer, TransportNotice, TransportOptions } from './transport.js';
 
 /** The range of wire versions that this release supports. */

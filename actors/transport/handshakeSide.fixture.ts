@@ -1,7 +1,7 @@
 /** Helpers for handshake tests: one side of a handshake, and TLS identities. */
 import { Handshake } from './handshake.js';
 import type { HandshakeReply } from './handshakeFormat.js';
-import type { PeerIdentity } from './handshakeProof.js';
+import type { PeerIdentity } from './peerIdentity.js';
 import type { TransportOptions } from './transport.js';
 
 /** Creates one server of three, and records its notices in `notices`. */

@@ -1,8 +1,8 @@
 /** Tests of which peers a server admits, and at which addresses it dials them. */
 import { describe, expect, it } from 'vitest';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
-import { certificateName, plainTextIdentity } from './handshakeProof.js';
 import { certifiedIdentity, handshakeSide, reasonOf } from './handshakeSide.fixture.js';
+import { certificateName, plainTextIdentity } from './peerIdentity.js';
 import type { Newcomer, Reach, TransportOptions } from './transport.js';
 
 /** The address fields of a server whose membership has never changed. */

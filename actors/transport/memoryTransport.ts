@@ -13,7 +13,7 @@ import { Subject } from '../observing/subject.js';
 import type { Clock } from '../time/clock.js';
 import { Handshake } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
-import { plainTextIdentity } from './handshakeProof.js';
+import { plainTextIdentity } from './peerIdentity.js';
 import { answers, PendingAnswers, requestsMaxDefault, type TakeAnswer } from './pendingAnswers.js';
 import type {
   Forwarded,

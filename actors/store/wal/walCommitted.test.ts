@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { WalHarness } from './walBench.fixture.js';
+import { WalHarness } from './walHarness.fixture.js';
 
 const recoveredCommitIndex = (harness: WalHarness) =>
   (harness.reopen() as { commitIndex?: number }).commitIndex;

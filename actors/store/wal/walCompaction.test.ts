@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import type { LogBase } from '../../../machines/log.js';
 import type { SnapshotWriter } from '../logStore.js';
 import { StoreDamaged } from '../logStore.js';
-import { firstSegment, secondSegment, WalHarness } from './walBench.fixture.js';
 import { segmentName } from './walFormat.js';
+import { firstSegment, secondSegment, WalHarness } from './walHarness.fixture.js';
 import { nonZeroBytes } from './walHistory.fixture.js';
 import { snapshotName } from './walSnapshotName.js';
 

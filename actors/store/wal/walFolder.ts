@@ -9,8 +9,8 @@
 import { type LogBase, logStart } from '../../../machines/log.js';
 import type { Disk, DiskFile, Done } from '../disk.js';
 import { type Identity, type Recovered, StoreDamaged } from '../logStore.js';
+import { isInterruptedBootstrap } from './walBootstrap.js';
 import { segmentHeaderBytes, segmentName, segmentNumber } from './walFormat.js';
-import { isInterruptedBootstrap } from './walFounding.js';
 import { decodeIdentity, identityName, identityRemedy } from './walIdentity.js';
 import { type RecoveredLog, recoverLog, type SegmentImage } from './walRecovery.js';
 import { type Segment, writeDurably } from './walSegments.js';

@@ -11,6 +11,7 @@ import type { LogBase } from '../../../machines/log.js';
 import { type Disk, type DiskFile, isOutOfSpace } from '../disk.js';
 import type { Identity } from '../logStore.js';
 import { type Batch, checkpointOf } from './walBatches.js';
+import { segmentHeaderEncoder } from './walBootstrap.js';
 import { WalCompaction } from './walCompaction.js';
 import {
   type BatchEnd,
@@ -19,7 +20,6 @@ import {
   sealBatch,
   segmentHeaderBytes,
 } from './walFormat.js';
-import { segmentHeaderEncoder } from './walFounding.js';
 import { IdentityFile } from './walIdentity.js';
 import type { WalLimits } from './walLimits.js';
 import type { UsedSegment } from './walRecovery.js';

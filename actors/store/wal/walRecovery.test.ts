@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { countZeroSectors, isZero, sectorBytes, sectorEnd } from '../sectors.js';
+import { isInterruptedBootstrap } from './walBootstrap.js';
 import { batchHeaderBytes, segmentHeaderBytes } from './walFormat.js';
-import { isInterruptedBootstrap } from './walFounding.js';
 import { entry, type History, nonZeroBytes, recordHistory } from './walHistory.fixture.js';
-import type { SegmentImage } from './walRecovery.js';
 import {
   batches,
   folder,
@@ -15,7 +14,8 @@ import {
   segmentBytes,
   segments,
   withChangedSegment,
-} from './walVerdict.fixture.js';
+} from './walRecovery.fixture.js';
+import type { SegmentImage } from './walRecovery.js';
 
 describe('the sample log', () => {
   it('contains the difficult cases for recovery', () => {

@@ -9,7 +9,6 @@ import {
   segmentName,
 } from './walFormat.js';
 import { identity, nonZeroBytes, recordHistory, smallLog } from './walHistory.fixture.js';
-import { recoverLog, type SegmentImage } from './walRecovery.js';
 import {
   batches,
   folder,
@@ -20,7 +19,8 @@ import {
   segmentBytes,
   segments,
   withChangedSegment,
-} from './walVerdict.fixture.js';
+} from './walRecovery.fixture.js';
+import { recoverLog, type SegmentImage } from './walRecovery.js';
 
 /** A vote record for group 0 and term 9, without a candidate. */
 const smallVote = new Uint8Array([1, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 0]);

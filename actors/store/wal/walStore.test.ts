@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { logStoreContract } from '../../../testing/contracts/logStoreContract.js';
 import type { Recovered } from '../logStore.js';
-import { firstSegment, secondSegment, segmentBytes, WalHarness } from './walBench.fixture.js';
+import { firstSegment, secondSegment, segmentBytes, WalHarness } from './walHarness.fixture.js';
 import type { WalLimits } from './walLimits.js';
 import { walStore } from './walStore.js';
 

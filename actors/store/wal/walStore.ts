@@ -18,8 +18,8 @@ import type {
   Write,
 } from '../logStore.js';
 import { type Batch, WalBatches } from './walBatches.js';
+import { bootstrapWal } from './walBootstrap.js';
 import { readFolder, recoveredFrom, repairFolder, unfounded, type WalFolder } from './walFolder.js';
-import { bootstrapWal } from './walFounding.js';
 import { type WalLimits, walLimits } from './walLimits.js';
 import { WalLog, type WalLogOptions } from './walLog.js';
 import type { Segment } from './walSegments.js';

@@ -7,10 +7,11 @@ import {
   openPair,
   stopped,
 } from '../../../testing/contracts/transportPair.js';
-import { certificateName } from '../handshakeProof.js';
 import { freePorts } from '../nodeFreePorts.fixture.js';
+import { certificateName } from '../peerIdentity.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
 import { type TcpClientOptions, type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
+import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
 import {
   closeRawServer,
   loopback,
@@ -18,7 +19,6 @@ import {
   startRawServer,
   type TcpPair,
 } from './nodeTcpPair.fixture.js';
-import { startSilentServer } from './nodeTcpStranger.fixture.js';
 import { authority } from './nodeTlsCertificates.fixture.js';
 
 const fastReconnect = { reconnectMinMs: 1, reconnectMaxMs: 10 };

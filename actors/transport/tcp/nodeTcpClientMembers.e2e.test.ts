@@ -2,8 +2,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { asked, eventually, opened } from '../../../testing/contracts/transportPair.js';
 import type { ForwardAnswer } from '../transport.js';
 import { tcpClientPort } from './nodeTcpClient.js';
+import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
 import { loopback, pairOf } from './nodeTcpPair.fixture.js';
-import { startSilentServer } from './nodeTcpStranger.fixture.js';
 
 function clientOf(port: number) {
   const client = tcpClientPort({ servers: [`${loopback}:${port}`], cluster: 'contract' });

@@ -6,7 +6,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import { MemoryBudget } from '../../wire/frameFragments.js';
 import type { Address } from '../address.js';
 import type { Handshake } from '../handshake.js';
-import type { PeerErrorReporter } from '../refusals.js';
+import type { PeerErrorReporter } from '../peerErrorReporter.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import { dial, type OutgoingConnection } from './nodeTcpDial.js';
 import type { TcpLimits } from './nodeTcpLimits.js';

@@ -2,7 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Address } from '../address.js';
-import { type PeerIdentity, plainTextIdentity } from '../handshakeProof.js';
+import { type PeerIdentity, plainTextIdentity } from '../peerIdentity.js';
 import { TcpConnection } from './nodeTcpConnection.js';
 import type { TlsCredentials } from './nodeTls.js';
 

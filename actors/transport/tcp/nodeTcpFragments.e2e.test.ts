@@ -12,8 +12,8 @@ import { ByteReader } from '../../wire/bytes.js';
 import { FragmentAssembler } from '../../wire/frameFragments.js';
 import { decodeMessage } from '../../wire/wire.js';
 import type { Transport } from '../transport.js';
+import { type SilentServer, startSilentServer } from './nodeTcpFakePeers.fixture.js';
 import { noticesOf, pairOf, reasonsOf } from './nodeTcpPair.fixture.js';
-import { type SilentServer, startSilentServer } from './nodeTcpStranger.fixture.js';
 
 const mebibyte = 1024 * 1024;
 

@@ -9,7 +9,7 @@ import {
   encodeReply,
   type Hello,
 } from '../handshakeFormat.js';
-import type { PeerIdentity } from '../handshakeProof.js';
+import type { PeerIdentity } from '../peerIdentity.js';
 import type { Newcomer, Transport } from '../transport.js';
 import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';

@@ -8,7 +8,6 @@ import {
 } from '../../../testing/contracts/transportPair.js';
 import { encodeMessage } from '../../wire/wire.js';
 import { decodeReply, type Hello } from '../handshakeFormat.js';
-import { closeRawServer, pairOf, startRawServer } from './nodeTcpPair.fixture.js';
 import {
   connectedPair,
   expectClosedAndPairHealthy,
@@ -16,7 +15,8 @@ import {
   helloFrame,
   RawClient,
   randomBytes,
-} from './nodeTcpStranger.fixture.js';
+} from './nodeTcpFakePeers.fixture.js';
+import { closeRawServer, pairOf, startRawServer } from './nodeTcpPair.fixture.js';
 
 /** A frame header with the largest possible length. */
 const sixteenMiB = Uint8Array.of(255, 255, 255, 0);

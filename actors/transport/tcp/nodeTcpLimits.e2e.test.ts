@@ -9,8 +9,8 @@ import {
   openPair,
 } from '../../../testing/contracts/transportPair.js';
 import type { ForwardAnswer } from '../transport.js';
+import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
 import { noticesOf, pairOf, reasonsOf } from './nodeTcpPair.fixture.js';
-import { startSilentServer } from './nodeTcpStranger.fixture.js';
 
 function bigMessage(bytes: number): Message {
   const positions = { index: 41, term: 1, stampMs: 0, sessionId: 0, sequence: 0 };

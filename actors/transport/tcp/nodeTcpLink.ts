@@ -9,7 +9,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { Message } from '../../../machines/messages.js';
 import { encodeMessage, largePayloadOf } from '../../wire/wire.js';
 import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
-import { peerRejectionPrefix } from '../refusals.js';
+import { peerRejectionPrefix } from '../peerErrorReporter.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';

@@ -11,7 +11,7 @@ import {
 import type { ServerId } from '../../../machines/entry.js';
 import { type Address, isLoopback } from '../address.js';
 import type { ConnectionKind, Hello } from '../handshakeFormat.js';
-import { type PeerIdentity, plainTextIdentity } from '../handshakeProof.js';
+import { type PeerIdentity, plainTextIdentity } from '../peerIdentity.js';
 import { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { describeSocketError, listenError } from './nodeTcpError.js';

@@ -14,7 +14,7 @@ import {
   helloFrame,
   RawClient,
   randomBytes,
-} from './nodeTcpStranger.fixture.js';
+} from './nodeTcpFakePeers.fixture.js';
 
 describe('a valid stream', () => {
   const message = (term: number) => frame((writer) => encodeMessage(writer, heartbeat('b', term)));

@@ -9,6 +9,7 @@ import {
   openPair,
   stopped,
 } from '../../../testing/contracts/transportPair.js';
+import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
 import {
   closeRawServer,
   loopback,
@@ -18,7 +19,6 @@ import {
   startRawServer,
   tcpPair,
 } from './nodeTcpPair.fixture.js';
-import { startSilentServer } from './nodeTcpStranger.fixture.js';
 
 const countResources = (kind: RegExp): number =>
   process.getActiveResourcesInfo().filter((name) => kind.test(name)).length;

@@ -12,7 +12,7 @@ import { decodeMessage, mayCarryEntries } from '../../wire/wire.js';
 import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
 import { BufferRetainer } from '../bufferRetention.js';
 import { Handshake } from '../handshake.js';
-import { PeerErrorReporter } from '../refusals.js';
+import { PeerErrorReporter } from '../peerErrorReporter.js';
 import type {
   Forwarded,
   ForwardStream,

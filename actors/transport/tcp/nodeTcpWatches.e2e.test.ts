@@ -3,8 +3,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { asked, eventually, openPair } from '../../../testing/contracts/transportPair.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
 import { type TcpClientOptions, tcpClientPort } from './nodeTcpClient.js';
+import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
 import { loopback, pairOf } from './nodeTcpPair.fixture.js';
-import { startSilentServer } from './nodeTcpStranger.fixture.js';
 
 const echo = (request: Forwarded) =>
   request.answer({ type: 'done', index: 1, bytes: request.bytes });

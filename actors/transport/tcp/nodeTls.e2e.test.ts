@@ -11,7 +11,8 @@ import {
   openPair,
 } from '../../../testing/contracts/transportPair.js';
 import { decodeReply, type Hello } from '../handshakeFormat.js';
-import { certificateName } from '../handshakeProof.js';
+import { certificateName } from '../peerIdentity.js';
+import { helloFrame, RawClient, startTlsServer } from './nodeTcpFakePeers.fixture.js';
 import type { TcpOptions } from './nodeTcpLimits.js';
 import {
   loopback,
@@ -21,7 +22,6 @@ import {
   type TcpPair,
   tcpPair,
 } from './nodeTcpPair.fixture.js';
-import { helloFrame, RawClient, startTlsServer } from './nodeTcpStranger.fixture.js';
 import { type TlsOptions, tlsFiles } from './nodeTls.js';
 import { authority, type Claims } from './nodeTlsCertificates.fixture.js';
 

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { certificateName } from '../handshakeProof.js';
+import { certificateName } from '../peerIdentity.js';
 import { serverNamesIn, TlsCredentials } from './nodeTls.js';
 import { authority } from './nodeTlsCertificates.fixture.js';
 

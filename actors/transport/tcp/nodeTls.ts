@@ -8,7 +8,7 @@ import { constants, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type ConnectionOptions, createSecureContext, type TLSSocket } from 'node:tls';
 import type { ServerId } from '../../../machines/entry.js';
-import { certificateName, isCertified, type PeerIdentity } from '../handshakeProof.js';
+import { certificateName, isCertified, type PeerIdentity } from '../peerIdentity.js';
 
 /** Certificates and a key, as PEM text. */
 export interface TlsOptions {

@@ -6,7 +6,7 @@ import type { InstallSnapshotRequest } from '../../machines/messages.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { WatchedStore } from '../../properties/support/watchedStore.js';
 import { memoryStore } from '../store/memoryStore.js';
-import { SnapshotSender } from './snapshotSending.js';
+import { SnapshotSender } from './snapshotTransfer.js';
 
 const base7: LogBase = { index: 7, term: 2, stampMs: 3 };
 const base9: LogBase = { index: 9, term: 2, stampMs: 3 };

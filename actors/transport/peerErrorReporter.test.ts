@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { PeerErrorReporter } from './refusals.js';
+import { PeerErrorReporter } from './peerErrorReporter.js';
 
 function createReporter() {
   const said: string[] = [];

@@ -6,7 +6,7 @@ import {
   expectClosedAndPairHealthy,
   helloFrame,
   RawClient,
-} from './nodeTcpStranger.fixture.js';
+} from './nodeTcpFakePeers.fixture.js';
 
 describe('many untrusted connections', () => {
   const clientHello = helloFrame({ kind: 'client', serverId: '', storeId: '', receiverId: '' });

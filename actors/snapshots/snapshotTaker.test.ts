@@ -6,7 +6,7 @@ import { ManualClock } from '../../properties/support/manualClock.js';
 import { type FailingCall, WatchedStore } from '../../properties/support/watchedStore.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';
-import { SnapshotTaker } from './snapshotTaking.js';
+import { SnapshotTaker } from './snapshotTaker.js';
 
 const sliceBytes = 64 * 1024;
 

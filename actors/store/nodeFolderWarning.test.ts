@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { folderWarning } from './nodeFolderCaveat.js';
+import { folderWarning } from './nodeFolderWarning.js';
 
 const warningFor = (fileSystem: number | undefined, hasLockSocket = true) =>
   folderWarning({ path: 'data/s1', fileSystem, hasLockSocket });

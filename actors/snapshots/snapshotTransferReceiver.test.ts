@@ -8,7 +8,7 @@ import { type FailingCall, WatchedStore } from '../../properties/support/watched
 import { memoryStore } from '../store/memoryStore.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
 import { encodeSnapshot } from './snapshotFormat.js';
-import { SnapshotReceiver } from './snapshotSending.js';
+import { SnapshotReceiver } from './snapshotTransfer.js';
 
 const base7: LogBase = { index: 7, term: 2, stampMs: 3 };
 const base9: LogBase = { index: 9, term: 2, stampMs: 4 };
