@@ -6,7 +6,6 @@
  * one tick share one `defer`. Servers perform the same handshake as over TCP, and links can be cut.
  */
 
-import type { Subject } from 'rxjs';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
 import { Subject } from '../observing/subject.js';
