@@ -71,17 +71,29 @@ export class WalBatches {
   #recycled: Batch | undefined;
 
   /** Each batch fits in a segment with its checkpoint, unless a single record is too large. */
-  constructor(group: number, { segmentBytes, segmentRecordsMax }: WalLimits) {
+  constructor({ segmentBytes, segmentRecordsMax }: WalLimits, group = 0) {
     this.#group = group;
     this.#bytesMax = segmentBytes - segmentHeaderBytes;
     this.#recordsMax = segmentRecordsMax;
     this.resumeFrom(emptyLogState);
   }
 
+  /** Returns a new, empty queue for the same log. */
+  emptyCopy(limits: WalLimits): WalBatches {
+    return new WalBatches(limits, this.#group);
+  }
+
+  /** Encodes a checkpoint record, with which the first batch of a segment starts. */
+  encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
+    const writer = new ByteWriter(smallRecordBytesMax);
+    writeCheckpointRecord(writer, this.#group, checkpoint);
+    return writer.finish();
+  }
+
   /** Sets the log state that further records build on, such as the recovered state. */
   resumeFrom(state: Checkpoint): void {
     Object.assign(this.state, state);
-    this.#checkpointBytes = votedForBytesMax + encodeCheckpoint(this.#group, state).length;
+    this.#checkpointBytes = votedForBytesMax + this.encodeCheckpoint(state).length;
   }
 
   addVote(currentTerm: number, votedFor: ServerId | undefined): void {
@@ -205,15 +217,4 @@ export class WalBatches {
 
 function isEmpty({ recordCount }: Batch): boolean {
   return recordCount === 0;
-}
-
-/** Encodes the checkpoint record for a batch that starts a segment. */
-export function checkpointOf(group: number, batch: Batch): Uint8Array {
-  return encodeCheckpoint(group, batch.stateBefore);
-}
-
-function encodeCheckpoint(group: number, checkpoint: Checkpoint): Uint8Array {
-  const writer = new ByteWriter(smallRecordBytesMax);
-  writeCheckpointRecord(writer, group, checkpoint);
-  return writer.finish();
 }

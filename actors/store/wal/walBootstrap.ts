@@ -7,7 +7,7 @@ import type { Entry } from '../../../machines/entry.js';
 import type { Disk } from '../disk.js';
 import type { Identity } from '../logStore.js';
 import { isZero } from '../sectors.js';
-import { WalBatches } from './walBatches.js';
+import type { WalBatches } from './walBatches.js';
 import {
   type BatchEnd,
   checksumSeed,
@@ -29,7 +29,8 @@ import { createSegment, type Segment, writeDurably } from './walSegments.js';
 
 export interface WalBootstrapOptions {
   readonly disk: Disk;
-  readonly group: number;
+  /** The store's queue. The first batch is encoded in an empty copy of it. */
+  readonly batches: WalBatches;
   readonly segmentBytes: number;
   readonly identity: Identity;
   readonly currentTerm: number;
@@ -100,8 +101,8 @@ function writeFirstBatch(
   segment: Segment,
   done: BootstrapCallback,
 ): void {
-  const { disk, group, identity, currentTerm, entries } = options;
-  const batches = new WalBatches(group, noLimits);
+  const { disk, identity, currentTerm, entries } = options;
+  const batches = options.batches.emptyCopy(noLimits);
   batches.addVote(currentTerm, undefined);
   for (const entry of entries) batches.addEntry(entry);
   const { writer, recordCount, indexMax } = batches.take();

@@ -5,7 +5,7 @@ import { StoreDamaged } from '../logStore.js';
 import { segmentName } from './walFormat.js';
 import { firstSegment, secondSegment, WalHarness } from './walHarness.fixture.js';
 import { nonZeroBytes } from './walHistory.fixture.js';
-import { snapshotName } from './walSnapshotName.js';
+import { snapshotFileName } from './walSnapshotName.js';
 
 const baseAt = (index: number, term = 1): LogBase => ({ index, term, stampMs: 0 });
 const diskError = (code: string): Error => Object.assign(new Error(code), { code });
@@ -47,7 +47,7 @@ describe('compaction', () => {
       harness.step();
     }
     harness.run();
-    expect(filesOf(harness)).toEqual([snapshotName(0, baseAt(6)), segmentName(4), segmentName(5)]);
+    expect(filesOf(harness)).toEqual([snapshotFileName(baseAt(6)), segmentName(4), segmentName(5)]);
     harness.crash();
     expect(harness.recoveredIndexes).toEqual([7, 8]);
   });
@@ -94,7 +94,7 @@ describe('compaction', () => {
     harness.store.compact(2);
     harness.run();
     const remaining = filesOf(harness).filter((name) => name.startsWith('snapshot'));
-    expect(remaining).toEqual([snapshotName(0, baseAt(5))]);
+    expect(remaining).toEqual([snapshotFileName(baseAt(5))]);
   });
 
   it('is retried after a deletion fails for lack of space', () => {
@@ -213,7 +213,7 @@ describe('a folder with missing files', () => {
   }
 
   it('is rejected without the snapshot', () => {
-    const message = openErrorWithout(compactedHarness(), snapshotName(0, baseAt(6)));
+    const message = openErrorWithout(compactedHarness(), snapshotFileName(baseAt(6)));
     const file = `bench/${segmentName(3)}, byte 0: the file is missing`;
     expect(message).toContain(
       `${file}, and no snapshot covers its entries (there is none). Keep a copy`,
@@ -229,7 +229,7 @@ describe('a folder with missing files', () => {
         firstSegment,
         secondSegment,
         segmentName(3),
-        snapshotName(0, baseAt(6)),
+        snapshotFileName(baseAt(6)),
       ),
     ).toContain(
       `${segmentName(3)}, byte 0: the file is missing, and no snapshot covers its entries ` +
@@ -268,8 +268,8 @@ describe('a folder with missing files', () => {
     const write = { currentTerm: 2, votedFor: undefined, isVote: true, entries: [] };
     harness.store.append({ number: 2, ...write, base: baseAt(9, 2) });
     harness.run();
-    expect(openErrorWithout(harness, snapshotName(0, baseAt(9, 2)))).toContain(
-      `${snapshotName(0, baseAt(9, 2))}, byte 0: the file is missing, and no snapshot`,
+    expect(openErrorWithout(harness, snapshotFileName(baseAt(9, 2)))).toContain(
+      `${snapshotFileName(baseAt(9, 2))}, byte 0: the file is missing, and no snapshot`,
     );
   });
 });

@@ -5,12 +5,12 @@
 import { type Disk, isOutOfSpace } from '../disk.js';
 import { segmentName } from './walFormat.js';
 import type { WalSegments } from './walSegments.js';
-import type { WalSnapshots } from './walSnapshots.js';
+import type { SnapshotFiles } from './walSnapshots.js';
 
 export class WalCompaction {
   readonly #disk: Disk;
   readonly #segments: WalSegments;
-  readonly #snapshots: WalSnapshots;
+  readonly #snapshots: SnapshotFiles;
   readonly #fail: (error: Error) => void;
   /** Entries up to this index may be deleted, provided that the newest snapshot covers them. */
   #compactIndex = 0;
@@ -21,7 +21,7 @@ export class WalCompaction {
   constructor(
     disk: Disk,
     segments: WalSegments,
-    snapshots: WalSnapshots,
+    snapshots: SnapshotFiles,
     fail: (error: Error) => void,
   ) {
     this.#disk = disk;

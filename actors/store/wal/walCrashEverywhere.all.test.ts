@@ -9,7 +9,7 @@ import type { KeepSector } from '../../../sim/disks/diskRules.js';
 import type { LogStore, Recovered } from '../logStore.js';
 import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import type { WalLimits } from './walLimits.js';
-import { snapshotName } from './walSnapshotName.js';
+import { snapshotFileName } from './walSnapshotName.js';
 import { walStore } from './walStore.js';
 
 /** One step of a workload. Each step starts when the previous one has completed. */
@@ -274,7 +274,7 @@ class WorkloadRun {
 
   #readSnapshot(base: LogBase): void {
     let content = '';
-    this.#disk.read(snapshotName(0, base), (_error, bytes) => {
+    this.#disk.read(snapshotFileName(base), (_error, bytes) => {
       content = textOf(bytes);
     });
     const part = textOf(nonZeroBytes(400, base.index));

@@ -14,7 +14,7 @@ import { segmentHeaderBytes, segmentName, segmentNumber } from './walFormat.js';
 import { decodeIdentity, identityName, identityRemedy } from './walIdentity.js';
 import { type RecoveredLog, recoverLog, type SegmentImage } from './walRecovery.js';
 import { type Segment, writeDurably } from './walSegments.js';
-import { isNewerSnapshot, isSnapshotPart, snapshotBase } from './walSnapshotName.js';
+import { isNewerSnapshot, isSnapshotPart, parseSnapshotFileName } from './walSnapshotName.js';
 
 /** The contents of a data folder. */
 export interface WalFolder {
@@ -40,7 +40,7 @@ export const unfounded: Recovered = {
 };
 
 /** Reads a folder. Calls back with undefined if it has not been completely bootstrapped. */
-export function readFolder(disk: Disk, group: number, done: Done<WalFolder | undefined>): void {
+export function readWalFolder(disk: Disk, done: Done<WalFolder | undefined>, group = 0): void {
   disk.list((listError, names) => {
     if (listError !== undefined) return done(listError, undefined);
     const logFileNames = names.filter(
@@ -84,7 +84,7 @@ function parseFolder(
   files: ReadonlyMap<string, Uint8Array>,
 ): WalFolder | undefined {
   const snapshots = names
-    .map((name) => snapshotBase(group, name))
+    .map((name) => parseSnapshotFileName(name, group))
     .filter((base) => base !== undefined);
   const newest = snapshots.reduce<LogBase | undefined>(
     (best, base) => (best === undefined || isNewerSnapshot(base, best) ? base : best),
@@ -97,7 +97,7 @@ function parseFolder(
   const identityBytes = files.get(identityName);
   if (identityBytes !== undefined) {
     const identity = decodeIdentity(`${folderPath}/${identityName}`, identityBytes);
-    const log = recoverLog(folderPath, identity, group, segments, newest);
+    const log = recoverLog(folderPath, identity, segments, newest, group);
     return {
       identity,
       log,
@@ -213,4 +213,9 @@ function openAndWrite(
       else file.close(() => done(failure, file));
     });
   });
+}
+
+// For callers that still pass the group number first.
+export function readFolder(disk: Disk, group: number, done: Done<WalFolder | undefined>): void {
+  readWalFolder(disk, done, group);
 }

@@ -73,7 +73,7 @@ describe('a batch', () => {
     expect(readBatchHeader(bytes, 0, seed)).toEqual({
       payloadBytes: 3,
       number: 2 ** 33 + 1,
-      before: { segment: 7, end: 1_000, crc: 0xfedcba98 },
+      previous: { segment: 7, end: 1_000, crc: 0xfedcba98 },
       zeroSectorCount: 0,
       payloadCrc: crc32(new Uint8Array([1, 2, 3])),
       crc,

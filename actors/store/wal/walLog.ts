@@ -7,10 +7,9 @@
  * once, so a second sync alone would claim lost data as durable. The rewritten bytes are identical,
  * so a crash still leaves at most one torn batch.
  */
-import type { LogBase } from '../../../machines/log.js';
 import { type Disk, type DiskFile, isOutOfSpace } from '../disk.js';
 import type { Identity } from '../logStore.js';
-import { type Batch, checkpointOf } from './walBatches.js';
+import type { Batch, WalBatches } from './walBatches.js';
 import { segmentHeaderEncoder } from './walBootstrap.js';
 import { WalCompaction } from './walCompaction.js';
 import {
@@ -24,11 +23,11 @@ import { IdentityFile } from './walIdentity.js';
 import type { WalLimits } from './walLimits.js';
 import type { UsedSegment } from './walRecovery.js';
 import { type Segment, type SegmentListener, WalSegments, writeDurably } from './walSegments.js';
-import { WalSnapshots } from './walSnapshots.js';
+import type { SnapshotFiles } from './walSnapshots.js';
 
 export interface WalLogOptions {
   readonly disk: Disk;
-  readonly group: number;
+  readonly batches: WalBatches;
   readonly limits: WalLimits;
   readonly identity: Identity;
   /** Position of the last batch on disk. */
@@ -37,17 +36,16 @@ export interface WalLogOptions {
   readonly fullSegments: readonly UsedSegment[];
   readonly current: Segment;
   readonly spare: Segment | undefined;
-  /** The committed snapshots. */
-  readonly snapshots: readonly LogBase[];
+  readonly snapshots: SnapshotFiles;
   readonly listener: SegmentListener;
 }
 
 export class WalLog {
   readonly segments: WalSegments;
-  readonly snapshots: WalSnapshots;
+  readonly snapshots: SnapshotFiles;
   readonly compaction: WalCompaction;
   readonly identity: IdentityFile;
-  readonly #group: number;
+  readonly #batches: WalBatches;
   readonly #checksumSeed: number;
   readonly #listener: SegmentListener;
   #lastBatch: BatchEnd;
@@ -58,14 +56,14 @@ export class WalLog {
   #isClosed = false;
 
   constructor(options: WalLogOptions) {
-    const { disk, group, identity } = options;
+    const { disk, identity } = options;
     const listener: SegmentListener = {
       spaceChecked: (hasSpace, wasRequested) =>
         options.listener.spaceChecked(hasSpace && !this.#isStalled, wasRequested),
       failed: (error) => options.listener.failed(error),
     };
     this.#listener = listener;
-    this.#group = group;
+    this.#batches = options.batches;
     this.#checksumSeed = checksumSeed(identity.clusterId, identity.storeId);
     this.#lastBatch = options.lastBatch;
     this.segments = new WalSegments({
@@ -73,7 +71,7 @@ export class WalLog {
       listener,
       encodeHeader: segmentHeaderEncoder(identity),
     });
-    this.snapshots = new WalSnapshots(disk, group, options.snapshots);
+    this.snapshots = options.snapshots;
     const fail = (error: Error): void => listener.failed(error);
     this.compaction = new WalCompaction(disk, this.segments, this.snapshots, fail);
     this.identity = new IdentityFile(disk, identity, fail);
@@ -139,7 +137,7 @@ export class WalLog {
   #seal(batch: Batch, { number: segment, offset }: Segment): Uint8Array {
     const { writer } = batch;
     if (offset === segmentHeaderBytes)
-      writer.insert(batchHeaderBytes, checkpointOf(this.#group, batch));
+      writer.insert(batchHeaderBytes, this.#batches.encodeCheckpoint(batch.stateBefore));
     const bytes = writer.finish();
     const crc = sealBatch(bytes, this.#lastBatch, offset, this.#checksumSeed);
     const number = this.#lastBatch.number + 1;

@@ -13,7 +13,7 @@ import { WalReplay } from './walReplay.js';
 function writeAndReplay(write: (writer: ByteWriter) => void, group = 0): WalReplay {
   const writer = new ByteWriter();
   write(writer);
-  const replay = new WalReplay(group);
+  const replay = new WalReplay(true, group);
   replay.read(new ByteReader(writer.finish()));
   return replay;
 }

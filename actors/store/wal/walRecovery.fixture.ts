@@ -19,7 +19,7 @@ export const folder = 'place';
 /** Returns the number of recovered batches and the torn position, or `refused` for corruption. */
 export function recoveryOutcome(images: readonly SegmentImage[], log: History = history): string {
   try {
-    const recovered = recoverLog(folder, identity, 0, images);
+    const recovered = recoverLog(folder, identity, images);
     const text = recoveredText(recovered);
     const count = log.batches.findIndex(({ state }) => state === text) + 1;
     if (count === 0) return `invented ${text}`;
@@ -38,7 +38,7 @@ export function recoveryOutcome(images: readonly SegmentImage[], log: History = 
 
 export function recoveryError(images: readonly SegmentImage[]): string {
   try {
-    recoverLog(folder, identity, 0, images);
+    recoverLog(folder, identity, images);
   } catch (error) {
     return (error as Error).message;
   }

@@ -33,7 +33,7 @@ import {
   segmentName,
 } from './walFormat.js';
 import { type ReconciledLog, reconcileWithSnapshot, WalReplay } from './walReplay.js';
-import { snapshotName } from './walSnapshotName.js';
+import { snapshotFileName } from './walSnapshotName.js';
 
 /** The contents of a segment file. */
 export interface SegmentImage {
@@ -78,19 +78,19 @@ export interface RecoveredLog {
 export function recoverLog(
   folder: string,
   identity: Identity,
-  group: number,
   segments: readonly SegmentImage[],
   snapshot?: LogBase,
+  group = 0,
 ): RecoveredLog {
   const firstSegment = segments[0]?.number ?? 1;
-  return new Recovery(folder, identity, group, firstSegment).run(segments, snapshot);
+  const replay = new WalReplay(firstSegment === 1, group);
+  return new Recovery(folder, identity, firstSegment, replay).run(segments, snapshot);
 }
 
 class Recovery {
   readonly #folder: string;
   readonly #identity: Identity;
   readonly #checksumSeed: number;
-  readonly #group: number;
   /** Number of the oldest existing segment. Earlier ones were deleted by compaction. */
   readonly #firstSegment: number;
   readonly #replay: WalReplay;
@@ -99,13 +99,12 @@ class Recovery {
   #lastBatchStart = 0;
   #tornRange: TornRange | undefined;
 
-  constructor(folder: string, identity: Identity, group: number, firstSegment: number) {
+  constructor(folder: string, identity: Identity, firstSegment: number, replay: WalReplay) {
     this.#folder = folder;
     this.#identity = identity;
     this.#checksumSeed = checksumSeed(identity.clusterId, identity.storeId);
-    this.#group = group;
     this.#firstSegment = firstSegment;
-    this.#replay = new WalReplay(group, firstSegment === 1);
+    this.#replay = replay;
   }
 
   run(segments: readonly SegmentImage[], snapshot: LogBase | undefined): RecoveredLog {
@@ -158,7 +157,7 @@ class Recovery {
       snapshot === undefined ? 'there is none' : `the newest ends at ${snapshot.index}`;
     const problem = `the file is missing, and no snapshot covers its entries (${newest})`;
     if (replay.base === undefined) this.#throwDamaged(this.#firstSegment - 1, 0, problem);
-    const file = `${this.#folder}/${snapshotName(this.#group, replay.base)}`;
+    const file = `${this.#folder}/${snapshotFileName(replay.base, replay.group)}`;
     throw new StoreDamaged(file, 0, problem, folderRemedy);
   }
 

@@ -128,13 +128,13 @@ describe('batches and segments out of order', () => {
       expect(recoveryOutcome([{ number: 1, bytes: new Uint8Array(length) }])).toBe('refused');
     expect(recoveryError([first, renumber(2, third)])).toContain('under a wrong name');
     const otherStore = { ...identity, storeId: 'store-2' };
-    expect(() => recoverLog(folder, otherStore, 0, segments)).toThrow(/belongs to store store-1/);
+    expect(() => recoverLog(folder, otherStore, segments)).toThrow(/belongs to store store-1/);
     const otherCluster = { ...identity, clusterId: 'other' };
-    expect(() => recoverLog(folder, otherCluster, 0, segments)).toThrow(/of proof, the folder to/);
+    expect(() => recoverLog(folder, otherCluster, segments)).toThrow(/of proof, the folder to/);
   });
 
   it('are rejected when the records belong to another group', () => {
-    expect(() => recoverLog(folder, identity, 7, segments)).toThrow(
+    expect(() => recoverLog(folder, identity, segments, undefined, 7)).toThrow(
       /group 0 in the log of group 7/,
     );
   });

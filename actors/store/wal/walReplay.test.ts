@@ -33,7 +33,7 @@ function replayOf(isComplete: boolean, ...records: RecordSpec[]): WalReplay {
     else if (record[0] === 'base') writeBaseRecord(writer, 0, baseAt(record[1], record[2]));
     else writeEntryRecord(writer, 0, entry(record[1], record[2], nonZeroBytes(3)));
   }
-  const replay = new WalReplay(0, isComplete);
+  const replay = new WalReplay(isComplete);
   replay.read(new ByteReader(writer.finish()));
   return replay;
 }
@@ -137,7 +137,7 @@ describe('a log whose oldest segments were deleted', () => {
     const writer = new ByteWriter();
     writeCheckpointRecord(writer, 0, checkpoint(1));
     writeKnownStoreRecord(writer, 0, 's2', 'store-9');
-    const replay = new WalReplay(0, false);
+    const replay = new WalReplay(false);
     replay.read(new ByteReader(writer.finish()));
     expect([...replay.knownStores]).toEqual([['s2', 'store-9']]);
   });

@@ -26,12 +26,13 @@ export class WalReplay {
   #indexMax = 0;
   /** The last entry according to the initial checkpoint. Entries up to it may be missing. */
   #checkpointEntry = { index: 0, term: 0 };
-  readonly #group: number;
+  /** The group number that every record must have. */
+  readonly group: number;
   #isInitialized = false;
 
   /** `isComplete` states that no segment was deleted. Otherwise a checkpoint must come first. */
-  constructor(group: number, isComplete = true) {
-    this.#group = group;
+  constructor(isComplete = true, group = 0) {
+    this.group = group;
     if (isComplete) {
       this.base = logStart;
       this.#isInitialized = true;
@@ -80,8 +81,8 @@ export class WalReplay {
   #readRecord(reader: ByteReader): void {
     const kind = reader.u8();
     const group = reader.u32();
-    if (group !== this.#group)
-      throw new RangeError(`a record of group ${group} in the log of group ${this.#group}`);
+    if (group !== this.group)
+      throw new RangeError(`a record of group ${group} in the log of group ${this.group}`);
     if (kind === recordKinds.checkpoint) return this.#applyCheckpoint(readCheckpoint(reader));
     if (!this.#isInitialized)
       throw new RangeError('older records are missing, and there is no checkpoint');

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import {
   isNewerSnapshot,
   isSnapshotPart,
-  snapshotBase,
-  snapshotName,
+  parseSnapshotFileName,
+  snapshotFileName,
   snapshotPartName,
 } from './walSnapshotName.js';
 
@@ -12,14 +12,15 @@ const name = 'snapshot-0-0000000000001200-7-1700000000000.snap';
 
 describe('the name of a snapshot', () => {
   it('encodes the last included entry', () => {
-    expect(snapshotName(0, base)).toBe(name);
-    expect(snapshotBase(0, name)).toEqual(base);
+    expect(snapshotFileName(base)).toBe(name);
+    expect(parseSnapshotFileName(name)).toEqual(base);
+    const group = 4_294_967_295;
     const largest = {
       index: Number.MAX_SAFE_INTEGER,
       term: Number.MAX_SAFE_INTEGER,
       stampMs: Number.MAX_SAFE_INTEGER,
     };
-    expect(snapshotBase(4_294_967_295, snapshotName(4_294_967_295, largest))).toEqual(largest);
+    expect(parseSnapshotFileName(snapshotFileName(largest, group), group)).toEqual(largest);
   });
 
   it('is distinguished from other file names and other groups', () => {
@@ -29,14 +30,14 @@ describe('the name of a snapshot', () => {
       'snapshot-0-0000000000001200-07-1700000000000.snap',
       'snapshot-0-0000000000001200-99999999999999999-1.snap',
       `${name}.new`,
-      snapshotPartName(0, base, 1),
-      snapshotName(1, base),
+      snapshotPartName(base, 1),
+      snapshotFileName(base, 1),
     ])
-      expect(snapshotBase(0, otherName), otherName).toBeUndefined();
+      expect(parseSnapshotFileName(otherName), otherName).toBeUndefined();
   });
 
   it('has a distinct temporary form for each writer', () => {
-    const parts = [1, 2].map((count) => snapshotPartName(0, base, count));
+    const parts = [1, 2].map((count) => snapshotPartName(base, count));
     expect(parts[0]).toBe('snapshot-0-0000000000001200-7-1700000000000.1.part');
     expect(parts[1]).not.toBe(parts[0]);
     expect(parts.map(isSnapshotPart)).toEqual([true, true]);

@@ -9,21 +9,21 @@ const snapshotPattern = /^snapshot-(\d+)-(\d{16})-(\d+)-(\d+)\.snap$/;
 const partPattern = /^snapshot-.*\.part$/;
 
 /** Names sort by index: `snapshot-0-0000000000001200-7-1700000000000.snap`. */
-export function snapshotName(group: number, { index, term, stampMs }: LogBase): string {
+export function snapshotFileName({ index, term, stampMs }: LogBase, group = 0): string {
   return `snapshot-${group}-${String(index).padStart(16, '0')}-${term}-${stampMs}.snap`;
 }
 
 /** Returns the temporary name of a snapshot. `sequence` keeps concurrent writers apart. */
-export function snapshotPartName(group: number, base: LogBase, sequence: number): string {
-  return snapshotName(group, base).replace(/snap$/, `${sequence}.part`);
+export function snapshotPartName(base: LogBase, sequence: number, group = 0): string {
+  return snapshotFileName(base, group).replace(/snap$/, `${sequence}.part`);
 }
 
-/** The inverse of {@link snapshotName}. Returns undefined for other files and other groups. */
-export function snapshotBase(group: number, name: string): LogBase | undefined {
+/** The inverse of {@link snapshotFileName}. Returns undefined for other files and other groups. */
+export function parseSnapshotFileName(name: string, group = 0): LogBase | undefined {
   const fields = snapshotPattern.exec(name);
   if (fields === null) return undefined;
   const base = { index: Number(fields[2]), term: Number(fields[3]), stampMs: Number(fields[4]) };
-  return snapshotName(group, base) === name ? base : undefined;
+  return snapshotFileName(base, group) === name ? base : undefined;
 }
 
 /** Whether `name` is the temporary file of an uncommitted snapshot. */
@@ -35,3 +35,7 @@ export function isSnapshotPart(name: string): boolean {
 export function isNewerSnapshot(a: LogBase, b: LogBase): boolean {
   return a.index === b.index ? a.term > b.term : a.index > b.index;
 }
+
+// For callers that still pass the group number first.
+export const snapshotName = (group: number, base: LogBase) => snapshotFileName(base, group);
+export const snapshotBase = (group: number, name: string) => parseSnapshotFileName(name, group);

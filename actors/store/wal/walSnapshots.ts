@@ -3,7 +3,7 @@
 import type { LogBase } from '../../../machines/log.js';
 import type { Disk, Done, GrowingFile, ReadableFile } from '../disk.js';
 import type { SnapshotReader, SnapshotWriter } from '../logStore.js';
-import { isNewerSnapshot, snapshotName, snapshotPartName } from './walSnapshotName.js';
+import { isNewerSnapshot, snapshotFileName, snapshotPartName } from './walSnapshotName.js';
 
 /** A reader, writer or pending open that must be ended when the store closes. */
 interface OpenHandle {
@@ -13,7 +13,7 @@ interface OpenHandle {
 const noWriter = undefined as unknown as SnapshotWriter;
 const noReader = undefined as unknown as SnapshotReader;
 
-export class WalSnapshots {
+export class SnapshotFiles {
   readonly #disk: Disk;
   readonly #group: number;
   /** The committed snapshots, newest first. */
@@ -22,7 +22,7 @@ export class WalSnapshots {
   #writerCount = 0;
   #isClosed = false;
 
-  constructor(disk: Disk, group: number, committed: readonly LogBase[]) {
+  constructor(disk: Disk, committed: readonly LogBase[], group = 0) {
     this.#disk = disk;
     this.#group = group;
     this.#committed = [...committed].sort(newestFirst);
@@ -40,7 +40,7 @@ export class WalSnapshots {
   /** See `LogStore.createSnapshot`. */
   create(base: LogBase, done: Done<SnapshotWriter>): void {
     if (this.#isClosed) return done(this.#closedError(), noWriter);
-    const tempName = snapshotPartName(this.#group, base, ++this.#writerCount);
+    const tempName = snapshotPartName(base, ++this.#writerCount, this.#group);
     const endPendingOpen = this.#beginPendingOpen();
     this.#disk.grow(tempName, (error, file) => {
       const fail = (reason: Error): void => {
@@ -49,7 +49,7 @@ export class WalSnapshots {
       };
       if (error !== undefined) return fail(error);
       if (this.#isClosed) return file.abandon(() => fail(this.#closedError()));
-      const name = snapshotName(this.#group, base);
+      const name = snapshotFileName(base, this.#group);
       const writer = new WalSnapshotWriter(file, name, (isCommitted) => {
         this.#handles.delete(writer);
         if (isCommitted) this.#addCommitted(base);
@@ -63,7 +63,7 @@ export class WalSnapshots {
   /** See `LogStore.openSnapshot`. */
   open(requested: LogBase, done: Done<SnapshotReader>): void {
     const base = this.#committed.find((snapshot) => isSameBase(snapshot, requested));
-    const name = snapshotName(this.#group, base ?? requested);
+    const name = snapshotFileName(base ?? requested, this.#group);
     if (base === undefined)
       return done(new Error(`${this.#disk.place}/${name} does not exist`), noReader);
     if (this.#isClosed) return done(this.#closedError(), noReader);
@@ -85,7 +85,7 @@ export class WalSnapshots {
   remove(base: LogBase, done: (error: Error | undefined) => void): void {
     const position = this.#committed.indexOf(base);
     this.#committed.splice(position, 1);
-    this.#disk.remove(snapshotName(this.#group, base), (error) => {
+    this.#disk.remove(snapshotFileName(base, this.#group), (error) => {
       // ENOENT is harmless: a duplicate of this obsolete snapshot was already deleted.
       if (error === undefined || (error as { code?: unknown }).code === 'ENOENT')
         return done(undefined);
@@ -232,5 +232,12 @@ class WalSnapshotWriter implements SnapshotWriter {
   #usageError(): Error {
     const reason = this.#isBusy ? 'calls must not overlap' : 'the snapshot writer is closed';
     return new Error(`${this.#name}: ${reason}`);
+  }
+}
+
+// For callers that still pass the group number first.
+export class WalSnapshots extends SnapshotFiles {
+  constructor(disk: Disk, group: number, committed: readonly LogBase[]) {
+    super(disk, committed, group);
   }
 }

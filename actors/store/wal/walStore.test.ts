@@ -1,8 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import { logStoreContract } from '../../../testing/contracts/logStoreContract.js';
-import type { Recovered } from '../logStore.js';
+import { type Recovered, StoreDamaged } from '../logStore.js';
 import { firstSegment, secondSegment, segmentBytes, WalHarness } from './walHarness.fixture.js';
+import { entry, identity, nonZeroBytes } from './walHistory.fixture.js';
 import type { WalLimits } from './walLimits.js';
 import { walStore } from './walStore.js';
 
@@ -38,7 +39,6 @@ describe('a store that was closed', () => {
         store.open((error, recovered) => (error ? reject(error) : resolve(recovered))),
       );
     await open();
-    const identity = { clusterId: 'c', serverId: 's1', storeId: 'x' };
     await new Promise((resolve) => store.found(identity, 1, [], resolve));
     for (const currentTerm of [2, 3]) {
       await new Promise<void>((resolve) => store.close(resolve));
@@ -50,6 +50,64 @@ describe('a store that was closed', () => {
       store.append(write);
       expect(await persisted).toBe(1);
     }
+  });
+});
+
+describe('a log written with a group number', () => {
+  const snapshot = { index: 4, term: 1, stampMs: 9 };
+  const content = nonZeroBytes(100);
+
+  /** Writes 8 entries and a snapshot of 4 in group 7, on a synchronous disk. */
+  function writeLog(compactIndex: number): SectorDisk {
+    const disk = new SectorDisk((_kind, _file, run) => run());
+    const store = walStore({ disk, group: 7, segmentBytes });
+    store.open(() => store.found(identity, 1, [], () => {}));
+    store.remember('s2', 'store-2');
+    for (let index = 1; index <= 8; index++) {
+      const entries = [entry(index, 1, nonZeroBytes(1_500))];
+      store.append({ number: index, currentTerm: 1, votedFor: 's1', isVote: true, entries });
+    }
+    store.committed!(8);
+    store.createSnapshot(snapshot, (_error, writer) =>
+      writer.write(content, () => writer.commit(() => {})),
+    );
+    store.compact(compactIndex);
+    store.close(() => {});
+    return disk;
+  }
+
+  function open(disk: SectorDisk, options: { group?: number }) {
+    const store = walStore({ disk, segmentBytes, ...options });
+    let result: Recovered | Error | undefined;
+    store.open((error, recovered) => {
+      result = error ?? recovered;
+    });
+    return { store, result };
+  }
+
+  it.each([0, 4])('reopens with that number, when compacted up to %i', (compactIndex) => {
+    const disk = writeLog(compactIndex);
+    const { store, result } = open(disk, { group: 7 });
+    const knownStores = { s2: 'store-2' };
+    expect(result).toMatchObject({ snapshot, votedFor: 's1', commitIndex: 8, knownStores });
+    const { base, entries } = result as Recovered;
+    expect([base.index, entries.at(-1)?.index]).toEqual([compactIndex, 8]);
+    const seen: unknown[] = [];
+    store.openSnapshot(snapshot, (_error, reader) =>
+      reader.read(0, 1_000, (_failure, bytes) => seen.push(bytes)),
+    );
+    disk.list((_error, names) => seen.push(names.filter((name) => name.endsWith('.snap'))));
+    expect(seen).toEqual([content, ['snapshot-7-0000000000000004-1-9.snap']]);
+  });
+
+  it.each([0, 4])('is rejected with another number, when compacted up to %i', (compactIndex) => {
+    const disk = writeLog(compactIndex);
+    for (const options of [{}, { group: 8 }]) {
+      const { result } = open(disk, options);
+      expect(result).toBeInstanceOf(StoreDamaged);
+      expect(String(result)).toContain(`group 7 in the log of group ${options.group ?? 0}`);
+    }
+    expect(open(disk, { group: 7 }).result).toMatchObject({ snapshot });
   });
 });
 

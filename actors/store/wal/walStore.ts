@@ -19,10 +19,17 @@ import type {
 } from '../logStore.js';
 import { type Batch, WalBatches } from './walBatches.js';
 import { bootstrapWal } from './walBootstrap.js';
-import { readFolder, recoveredFrom, repairFolder, unfounded, type WalFolder } from './walFolder.js';
+import {
+  readWalFolder,
+  recoveredFrom,
+  repairFolder,
+  unfounded,
+  type WalFolder,
+} from './walFolder.js';
 import { type WalLimits, walLimits } from './walLimits.js';
 import { WalLog, type WalLogOptions } from './walLog.js';
 import type { Segment } from './walSegments.js';
+import { SnapshotFiles } from './walSnapshots.js';
 import type { WalStoreOptions } from './walStoreOptions.js';
 
 /**
@@ -58,7 +65,7 @@ class WalStore implements LogStore {
     this.#disk = disk;
     this.#group = group;
     this.#limits = walLimits(limits);
-    this.#batches = new WalBatches(group, this.#limits);
+    this.#batches = new WalBatches(this.#limits, group);
   }
 
   open(done: (error: Error | undefined, recovered: Recovered) => void): void {
@@ -73,7 +80,7 @@ class WalStore implements LogStore {
     this.#disk.prepare((lockError, release) => {
       if (lockError !== undefined) return finish(lockError, unfounded);
       this.#releaseLock = release;
-      readFolder(this.#disk, this.#group, (error, folder) => {
+      const onRead: Done<WalFolder | undefined> = (error, folder) => {
         if (error !== undefined) return unlockAndFail(error);
         this.#isEmpty = folder === undefined;
         if (folder === undefined) return finish(undefined, unfounded);
@@ -81,7 +88,8 @@ class WalStore implements LogStore {
           if (repairError !== undefined) return unlockAndFail(repairError);
           finish(undefined, this.#resumeFrom(folder, current!, spare));
         });
-      });
+      };
+      readWalFolder(this.#disk, onRead, this.#group);
     });
   }
 
@@ -96,7 +104,7 @@ class WalStore implements LogStore {
       return done(new Error(`${this.#disk.place} is ${reason}; choose another folder`));
     }
     this.#isBusy = true;
-    const options = { ...this.#limits, disk: this.#disk, group: this.#group };
+    const options = { ...this.#limits, disk: this.#disk, batches: this.#batches };
     bootstrapWal({ ...options, identity, currentTerm, entries }, (error, bootstrapped) => {
       this.#isBusy = false;
       if (bootstrapped !== undefined) {
@@ -109,7 +117,6 @@ class WalStore implements LogStore {
           fullSegments: [],
           current,
           spare: undefined,
-          snapshots: [],
         });
       }
       done(error);
@@ -177,7 +184,7 @@ class WalStore implements LogStore {
 
   /** Resets the state so that a closed store can be reopened, for example after a bootstrap. */
   #reset(): void {
-    this.#batches = new WalBatches(this.#group, this.#limits);
+    this.#batches = this.#batches.emptyCopy(this.#limits);
     this.#durableNumber = this.#reportedNumber = 0;
     this.#hasSpace = true;
     this.#isClosed = this.#isEmpty = false;
@@ -197,14 +204,16 @@ class WalStore implements LogStore {
       knownStores,
       commitIndex,
     });
-    this.#openLog({
-      identity,
-      lastBatch,
-      fullSegments: usedSegments.slice(0, -1),
-      current,
-      spare,
+    this.#openLog(
+      {
+        identity,
+        lastBatch,
+        fullSegments: usedSegments.slice(0, -1),
+        current,
+        spare,
+      },
       snapshots,
-    });
+    );
     const recovered = recoveredFrom(folder);
     // If the snapshot overrides the term or the log on disk, write that first.
     if (recovered.currentTerm !== currentTerm)
@@ -213,11 +222,15 @@ class WalStore implements LogStore {
     return recovered;
   }
 
-  #openLog(options: Omit<WalLogOptions, 'disk' | 'group' | 'limits' | 'listener'>): void {
+  #openLog(
+    options: Omit<WalLogOptions, 'disk' | 'batches' | 'limits' | 'snapshots' | 'listener'>,
+    snapshots: readonly LogBase[] = [],
+  ): void {
     this.#log = new WalLog({
       ...options,
       disk: this.#disk,
-      group: this.#group,
+      batches: this.#batches,
+      snapshots: new SnapshotFiles(this.#disk, snapshots, this.#group),
       limits: this.#limits,
       listener: {
         spaceChecked: (hasSpace, wasRequested) => this.#reportSpace(hasSpace, wasRequested),
