@@ -19,8 +19,8 @@ describe('a handshake', () => {
       expect(reply).toMatchObject({ type: 'accepted', version: 1, serverId: 'b' });
       expect(a.handshake.validateReply(reply, 'b')).toBeUndefined();
     }
-    expect(a.met).toEqual(['b: store b']);
-    expect(b.met).toEqual(['a: store a']);
+    expect(a.notices).toEqual(['b: store b']);
+    expect(b.notices).toEqual(['a: store a']);
   });
 
   it('accepts a known store without a notice', () => {
@@ -28,7 +28,7 @@ describe('a handshake', () => {
     expect(reasonOf(b.handshake.replyTo(handshakeSide('a').handshake.hello('forward', 'b')))).toBe(
       'accepted',
     );
-    expect(b.met).toEqual([]);
+    expect(b.notices).toEqual([]);
   });
 
   const hello = handshakeSide('a').handshake.hello('raft', 'b');
@@ -44,7 +44,7 @@ describe('a handshake', () => {
   it.each(rejectedCases)('rejects %s, and does not record the peer', (_, changes, reason) => {
     const b = handshakeSide('b');
     expect(reasonOf(b.handshake.replyTo({ ...hello, ...changes }))).toMatch(reason);
-    expect(b.met).toEqual([]);
+    expect(b.notices).toEqual([]);
   });
 
   describe('of servers from separate bootstraps', () => {
@@ -60,7 +60,7 @@ describe('a handshake', () => {
       const b = handshakeSide('b', together);
       expect(reasonOf(b.handshake.replyTo(a.handshake.hello('raft', 'b')))).toBe(message);
       expect(reasonOf(a.handshake.replyTo(b.handshake.hello('forward', 'a')))).toBe(message);
-      expect([...a.met, ...b.met]).toEqual([]);
+      expect([...a.notices, ...b.notices]).toEqual([]);
     });
 
     it('is accepted if the bootstrap fingerprints match or one is missing', () => {
@@ -122,7 +122,7 @@ describe('a handshake', () => {
     } as const;
     expect(a.handshake.validateReply(reply, 'b')).toMatch(/the server at its address is "c"/);
     expect(a.handshake.validateReply({ ...reply, version: 2 }, 'c')).toMatch(/version 2/);
-    expect(a.met).toEqual([]);
+    expect(a.notices).toEqual([]);
   });
 
   it('sanitizes and truncates peer-supplied text, so log lines cannot be forged', () => {

@@ -6,7 +6,7 @@ import type { TransportOptions } from './transport.js';
 
 /** Creates one server of three, and records its notices in `notices`. */
 export function handshakeSide(serverId: string, overrides: Partial<TransportOptions> = {}) {
-  const met: string[] = [];
+  const notices: string[] = [];
   const options: TransportOptions = {
     clusterId: 'north',
     serverId,
@@ -16,10 +16,10 @@ export function handshakeSide(serverId: string, overrides: Partial<TransportOpti
     ...overrides,
   };
   const handshake = new Handshake(options, (notice) => {
-    if (notice.type === 'metStore') met.push(`${notice.serverId}: ${notice.storeId}`);
-    else met.push(notice.type);
+    if (notice.type === 'metStore') notices.push(`${notice.serverId}: ${notice.storeId}`);
+    else notices.push(notice.type);
   });
-  return { handshake, met };
+  return { handshake, notices };
 }
 
 /** Returns the identity of a peer whose certificate has these names. */

@@ -44,7 +44,7 @@ describe('a handshake, once members have changed,', () => {
     const d = handshakeSide('d');
     const reply = { type: 'refused', reason: 'gone', cause: 'removed' } as const;
     expect(d.handshake.validateReply(reply, 'b')).toBe('it refuses us: gone');
-    expect(d.met).toEqual(['removed']);
+    expect(d.notices).toEqual(['removed']);
   });
 
   it('rejects a release that is too old for the log, on either side', () => {
@@ -110,13 +110,13 @@ describe('a joining server', () => {
   const hello = { ...handshakeSide('a').handshake.hello('raft', 'd'), ...helloFields };
 
   it('admits every server of its cluster, and dials none before that', () => {
-    const { handshake, met } = joiningServer();
+    const { handshake, notices } = joiningServer();
     expect([...handshake.knownServers.servers]).toEqual([]);
     expect(reasonOf(handshake.replyTo({ ...hello, clusterId: 'south' }))).toMatch(/"south"/u);
     expect(reasonOf(handshake.replyTo(hello))).toBe('accepted');
     expect(reasonOf(handshake.replyTo({ ...hello, storeId: 'other' }))).toBe('accepted');
     expect(handshake.knownServers.addressesOf('x')).toEqual(['x:1']);
-    expect(met).toEqual([]);
+    expect(notices).toEqual([]);
   });
 
   it('still requires a peer to have a matching certificate', () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Recovered } from '../logStore.js';
 import { WalHarness } from './walHarness.fixture.js';
 
 const recoveredCommitIndex = (harness: WalHarness) =>
@@ -29,19 +30,20 @@ describe('the commit index', () => {
   });
 
   it('never covers entries that a crash can lose', () => {
-    const harness = new WalHarness();
-    harness.append(10);
-    harness.run();
-    for (const length of [10, 3_000, 3_000]) harness.append(length);
-    harness.store.committed!(4);
-    for (let steps = 0; steps < 40; steps++) {
-      harness.step();
-      const { commitIndex = 0, entries } = harness.reopen() as ReturnType<WalHarness['reopen']> & {
-        commitIndex?: number;
-        entries: readonly unknown[];
-      };
+    const recoveredIndexes = new Set<number>();
+    for (let steps = 0; steps < 20; steps++) {
+      const harness = new WalHarness();
+      harness.append(10);
+      harness.run();
+      for (const length of [10, 3_000, 3_000]) harness.append(length);
+      harness.store.committed!(4);
+      for (let step = 0; step < steps; step++) harness.step();
+      harness.crash();
+      const { commitIndex = 0, entries } = harness.reopen() as Recovered;
       expect(commitIndex).toBeLessThanOrEqual(entries.length);
+      recoveredIndexes.add(commitIndex);
     }
+    expect([...recoveredIndexes]).toEqual([0, 3, 4]);
   });
 
   it('survives the deletion of the segments that recorded it', () => {

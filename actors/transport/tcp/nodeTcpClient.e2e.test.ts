@@ -128,7 +128,10 @@ describe('a client', () => {
     for (let i = 0; i < 6; i++) {
       const responses = sendCommand(client);
       await eventually(() => responses.length > 0, 'the response arrives');
-      expect(responses[0]).toMatchObject({ type: 'notDone', reason: /^no connection: / });
+      expect(responses[0]).toMatchObject({
+        type: 'notDone',
+        reason: expect.stringMatching(/^no connection: /),
+      });
     }
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(5 * 20 - 5);
     expect(dialCount).toBeGreaterThan(0);
@@ -212,7 +215,9 @@ describe('the client connection limit of a server', () => {
     await retryUntil(clients[1]!.client);
     const refused = sendCommand(clients[2]!.client);
     await eventually(() => refused.length > 0, 'the response arrives');
-    expect(refused).toMatchObject([{ type: 'notDone', reason: /2 client connections.*the limit/ }]);
+    expect(refused).toMatchObject([
+      { type: 'notDone', reason: expect.stringMatching(/2 client connections.*the limit/) },
+    ]);
     await opened(pair.b, pair.options('b'));
     await converse(pair.b, 'b', pair.a, 'a');
     await new Promise<void>((resolve) => clients[0]!.client.close(resolve));
@@ -231,7 +236,9 @@ describe('a client in plain text', () => {
         clientOf([pair.ports.a], token === undefined ? {} : { token }).client,
       );
       await eventually(() => responses.length > 0, 'the response arrives');
-      expect(responses).toMatchObject([{ type: 'notDone', reason: /refuses us: .*token/ }]);
+      expect(responses).toMatchObject([
+        { type: 'notDone', reason: expect.stringMatching(/refuses us: .*token/) },
+      ]);
     }
   });
 

@@ -151,6 +151,9 @@ describe('reconnecting', () => {
     const notices = noticesOf(a);
     await opened(b, options('b'));
     await opened(a, { ...options('a'), servers });
-    await eventually(() => reasonsOf(notices).includes('a reports the mismatch'), 'a is told');
+    await eventually(
+      () => reasonsOf(notices).includes('a reports the mismatch'),
+      'a reports the mismatch',
+    );
   });
 });
