@@ -6,7 +6,7 @@ import { ByteReader, ByteWriter, loadU32 } from '../wire/bytes.js';
 import { crc32 } from '../wire/crc32.js';
 import { frameCrc, type SnapshotHead, sectionCodes, snapshotFormat } from './snapshotFormat.js';
 
-const { magic, version, prologueBytes, frameHeaderBytes: frameHeadBytes } = snapshotFormat;
+const { magic, version, prologueBytes, frameHeaderBytes } = snapshotFormat;
 const { bodyBytesMax, configurationBytesMax } = snapshotFormat;
 
 /** Callbacks of the decoder, in the order of their calls. Their errors propagate from `push`. */
@@ -79,7 +79,7 @@ export class SnapshotDecoder {
     this.#readPrologue(yield prologueBytes);
     for (let previousCode = 0; previousCode !== sectionCodes.end; ) {
       this.#frameOffset = this.#feed.offset;
-      const frameHeader = yield frameHeadBytes;
+      const frameHeader = yield frameHeaderBytes;
       const [length, code, crc] = [
         loadU32(frameHeader, 0),
         frameHeader[4]!,

@@ -11,7 +11,7 @@ import { SnapshotTaker } from './snapshotTaker.js';
 const sliceBytes = 64 * 1024;
 
 /** Creates a taker, and a state generator that counts the slices pulled from it. */
-function startTaking({ answersAtOnce: isSynchronous = false } = {}) {
+function startTaking({ isSynchronous = false } = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => (isSynchronous ? run() : clock.defer(run));
   const store = new WatchedStore(memoryStore({ defer }));
@@ -57,7 +57,7 @@ describe('taking a snapshot', () => {
   it('pulls at most one slice of the state per tick, however fast the disk is', () => {
     for (const isSynchronous of [false, true]) {
       const { clock, taker, taken, pulled, contentOf } = startTaking({
-        answersAtOnce: isSynchronous,
+        isSynchronous,
       });
       taker.take(contentOf(7, 20));
       let turns = 0;

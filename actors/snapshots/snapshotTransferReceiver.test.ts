@@ -20,7 +20,7 @@ function bytesOf(base: LogBase, fill = 1): Uint8Array {
   return Uint8Array.from([...encodeSnapshot(content)].flatMap((chunk) => [...chunk]));
 }
 
-function startReceiving({ answersAtOnce: isSynchronous = false } = {}) {
+function startReceiving({ isSynchronous = false } = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => (isSynchronous ? run() : clock.defer(run));
   const store = new WatchedStore(memoryStore({ defer }));
@@ -82,7 +82,7 @@ describe('receiving a snapshot', () => {
     for (const size of [1, 2, 7, 8, 9, 500, encoded.length]) {
       const isSynchronous = size % 2 === 0;
       const { installed, deliverAll, readCommitted } = startReceiving({
-        answersAtOnce: isSynchronous,
+        isSynchronous,
       });
       deliverAll(base7, encoded, size);
       expect(installed).toHaveLength(1);

@@ -19,7 +19,7 @@ function request(base: LogBase, offset: number): InstallSnapshotRequest {
 }
 
 /** Stores snapshots at index 7 (bytes 0 to 9) and 9 (bytes 90 to 94); chunks are 4 bytes. */
-function startSending({ answersAtOnce: isSynchronous = false } = {}) {
+function startSending({ isSynchronous = false } = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => (isSynchronous ? run() : clock.defer(run));
   const store = new WatchedStore(memoryStore({ defer }));
@@ -42,7 +42,7 @@ function startSending({ answersAtOnce: isSynchronous = false } = {}) {
 describe('sending a snapshot', () => {
   it('sends the bytes at the requested offset, and marks the last chunk', () => {
     for (const isSynchronous of [false, true]) {
-      const { clock, store, sent, requestChunk } = startSending({ answersAtOnce: isSynchronous });
+      const { clock, store, sent, requestChunk } = startSending({ isSynchronous });
       for (const offset of [0, 4, 8]) {
         requestChunk('S2', base7, offset);
         clock.settle();

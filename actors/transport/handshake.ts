@@ -128,7 +128,7 @@ export class Handshake {
   /**
    * Like `dialerHandshake`, for a server to be added. `onReply` receives its store id and level.
    */
-  joinHandshake(receiverId: ServerId, onReply: (newcomer: Newcomer) => void): DialerHandshake {
+  joinHandshake(receiverId: ServerId, onReply: (joiningServer: Newcomer) => void): DialerHandshake {
     return {
       ...this.dialerHandshake('forward', receiverId),
       // Omit the address, or the joining server would dial back before it is a member.

@@ -108,8 +108,10 @@ class MemoryTransport implements Transport {
   open(options: TransportOptions, done: (error: Error | undefined) => void): void {
     const { queue, transports } = this.#network;
     if (options.serverId !== this.serverId || transports.has(this.serverId)) {
-      const what = `the memory network cannot open server ${options.serverId}`;
-      return queue.run(() => done(new Error(`${what}: close the transport that has its id first`)));
+      const problem = `the memory network cannot open server ${options.serverId}`;
+      return queue.run(() =>
+        done(new Error(`${problem}: close the transport that has its id first`)),
+      );
     }
     this.#handshake = new Handshake(options, (notice) => this.#emitNotice(notice));
     transports.set(this.serverId, this);

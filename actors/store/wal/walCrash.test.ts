@@ -9,19 +9,19 @@ import { walStore } from './walStore.js';
 
 /** One step of a random crash test. */
 type Command =
-  | { do: 'append'; lengths: number[]; back: number; isZero: boolean; isVote: boolean }
+  | { do: 'append'; lengths: number[]; fromEnd: number; isZero: boolean; isVote: boolean }
   /**
-   * `snapshot` covers all but the last `back` entries; `receive` brings `ahead` + 1 new entries.
+   * `snapshot` omits the last `fromEnd` entries; `receive` adds `extraEntries` + 1 new ones.
    */
-  | { do: 'snapshot'; back: number }
-  | { do: 'receive'; ahead: number }
-  | { do: 'compact'; back: number }
+  | { do: 'snapshot'; fromEnd: number }
+  | { do: 'receive'; extraEntries: number }
+  | { do: 'compact'; fromEnd: number }
   /** Runs pending disk operations in the order given by `picks`. */
   | { do: 'run'; picks: number[] }
   /**
-   * Kills the process. If `keeps` is set, it seeds a power failure's choice of surviving sectors.
+   * Kills the process. A `sectorSeed` makes it a power failure, and picks the surviving sectors.
    */
-  | { do: 'crash'; keeps: number | undefined };
+  | { do: 'crash'; sectorSeed: number | undefined };
 
 const weighted = <T>(weight: number, arbitrary: fc.Arbitrary<T>) => ({ weight, arbitrary });
 
@@ -32,14 +32,14 @@ const commands: fc.Arbitrary<Command[]> = fc.array(
       fc.record({
         do: fc.constant('append' as const),
         lengths: fc.array(fc.nat(900), { maxLength: 3 }),
-        back: fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, fc.nat(3)),
+        fromEnd: fc.oneof({ weight: 3, arbitrary: fc.constant(0) }, fc.nat(3)),
         isZero: fc.boolean(),
         isVote: fc.boolean(),
       }),
     ),
-    weighted(2, fc.record({ do: fc.constant('snapshot' as const), back: fc.nat(4) })),
-    weighted(1, fc.record({ do: fc.constant('receive' as const), ahead: fc.nat(4) })),
-    weighted(2, fc.record({ do: fc.constant('compact' as const), back: fc.nat(3) })),
+    weighted(2, fc.record({ do: fc.constant('snapshot' as const), fromEnd: fc.nat(4) })),
+    weighted(1, fc.record({ do: fc.constant('receive' as const), extraEntries: fc.nat(4) })),
+    weighted(2, fc.record({ do: fc.constant('compact' as const), fromEnd: fc.nat(3) })),
     weighted(
       10,
       fc.record({
@@ -51,7 +51,7 @@ const commands: fc.Arbitrary<Command[]> = fc.array(
       2,
       fc.record({
         do: fc.constant('crash' as const),
-        keeps: fc.option(fc.nat(), { nil: undefined }),
+        sectorSeed: fc.option(fc.nat(), { nil: undefined }),
       }),
     ),
   ),
@@ -108,12 +108,12 @@ class CrashTest {
 
   perform(command: Command): void {
     if (command.do === 'append') this.#append(command);
-    else if (command.do === 'snapshot') this.#snapshot(command.back);
-    else if (command.do === 'receive') this.#receive(command.ahead);
+    else if (command.do === 'snapshot') this.#snapshot(command.fromEnd);
+    else if (command.do === 'receive') this.#receive(command.extraEntries);
     else if (command.do === 'compact')
-      this.#store?.compact(Math.max(0, this.#commitIndex - command.back));
+      this.#store?.compact(Math.max(0, this.#commitIndex - command.fromEnd));
     else if (command.do === 'run') for (const pick of command.picks) this.#step(pick);
-    else this.#crash(command.keeps);
+    else this.#crash(command.sectorSeed);
   }
 
   /** Runs all pending operations, crashes, and reopens the store. */
@@ -123,11 +123,11 @@ class CrashTest {
     this.#runAll();
   }
 
-  #append({ lengths, back, isZero, isVote: isNewTerm }: Command & { do: 'append' }): void {
+  #append({ lengths, fromEnd, isZero, isVote: isNewTerm }: Command & { do: 'append' }): void {
     const store = this.#store;
     if (store === undefined) return;
     let { currentTerm, votedFor, entries } = this.#states.at(-1)!;
-    const from = Math.max(this.#commitIndex + 1, entries.length + 1 - back);
+    const from = Math.max(this.#commitIndex + 1, entries.length + 1 - fromEnd);
     // An overwriting entry needs a new term.
     const isVote = isNewTerm || from <= entries.length;
     if (isVote) [currentTerm, votedFor] = [currentTerm + 1, `s${currentTerm % 3}`];
@@ -152,26 +152,26 @@ class CrashTest {
     store.append({ number, ...write });
   }
 
-  #snapshot(back: number): void {
+  #snapshot(fromEnd: number): void {
     const { entries } = this.#states.at(-1)!;
-    const covered = entries.slice(0, Math.max(this.#commitIndex, entries.length - back));
+    const covered = entries.slice(0, Math.max(this.#commitIndex, entries.length - fromEnd));
     if (covered.length === 0 || this.#isReceiving) return;
     this.#commitIndex = covered.length;
     this.#writeSnapshot(covered, () => {});
   }
 
   /** Receives a snapshot that extends or conflicts with the local log. */
-  #receive(ahead: number): void {
+  #receive(extraEntries: number): void {
     const store = this.#store;
     if (store === undefined || this.#isReceiving) return;
     this.#isReceiving = true;
-    const vote = { do: 'append', back: 0, isZero: false, isVote: true } as const;
+    const vote = { do: 'append', fromEnd: 0, isZero: false, isVote: true } as const;
     this.#append({ ...vote, lengths: [] });
     const { currentTerm, entries } = this.#states.at(-1)!;
     const prefix = entries.slice(0, this.#commitIndex);
     // Entries appended during the transfer must not share the snapshot's term.
     this.#append({ ...vote, lengths: [] });
-    const newEntries = Array.from({ length: ahead + 1 }, (_, i) =>
+    const newEntries = Array.from({ length: extraEntries + 1 }, (_, i) =>
       entry(prefix.length + 1 + i, currentTerm, nonZeroBytes(20, currentTerm)),
     );
     const covered = [...prefix, ...newEntries];
@@ -299,11 +299,12 @@ function throwIfError(error: Error | undefined): void {
 const unlimited = Number.POSITIVE_INFINITY;
 
 describe('a store that crashes repeatedly', () => {
-  const variants: readonly [how: string, segmentRecordsMax: readonly number[], runs: number][] = [
-    ['small segments', [unlimited], 600],
-    ['one-record segments', [1], 200],
-    ['varying record limits', [1, unlimited, 2], 200],
-  ];
+  const variants: readonly [variant: string, segmentRecordsMax: readonly number[], runs: number][] =
+    [
+      ['small segments', [unlimited], 600],
+      ['one-record segments', [1], 200],
+      ['varying record limits', [1, unlimited, 2], 200],
+    ];
   for (const [variant, segmentRecordsMax, runs] of variants)
     it(`neither loses durable writes nor invents data: ${variant}`, () => {
       const totals = { opened: 0, torn: 0, durable: 0, inPlace: 0, dropped: 0, begunAnew: 0 };

@@ -99,7 +99,7 @@ function newEntry(index: number, term: number): Entry {
 
 class WorkloadRun {
   readonly #disk: SectorDisk;
-  readonly #limit: { left: number };
+  readonly #limit: { remaining: number };
   readonly #limits: WalLimits;
   /** The remaining steps of the workload. */
   readonly #steps: WorkloadStep[];
@@ -114,16 +114,16 @@ class WorkloadRun {
   isComplete = false;
 
   constructor({ steps, limits }: Workload, operations: number) {
-    const limit = { left: Number.POSITIVE_INFINITY };
+    const limit = { remaining: Number.POSITIVE_INFINITY };
     this.#limit = limit;
     this.#steps = [...steps];
     this.#limits = limits;
     this.#disk = new SectorDisk((_kind, _file, run) => {
-      if (limit.left-- > 0) run();
+      if (limit.remaining-- > 0) run();
     });
     const store = walStore({ disk: this.#disk, ...limits });
     store.open(() => store.found(identity, 0, [], () => {}));
-    limit.left = operations;
+    limit.remaining = operations;
     this.#start(store);
   }
 
@@ -218,7 +218,7 @@ class WorkloadRun {
   end(keepSector: KeepSector | 'kill'): Recovered {
     if (keepSector === 'kill') this.#disk.kill();
     else this.#disk.crash(keepSector);
-    this.#limit.left = Number.POSITIVE_INFINITY;
+    this.#limit.remaining = Number.POSITIVE_INFINITY;
     const [, recovered] = this.#open();
     const allEntries = this.#check(recovered);
     this.#disk.crash(() => false);

@@ -162,15 +162,15 @@ function removeAll(
 }
 
 function repairLog(disk: Disk, folder: WalFolder, done: RepairCallback): void {
-  const { lastBatch: last, lastBatchStart: lastStart, tornRange } = folder.log;
-  const content = segmentContent(folder, last.segment);
-  const end = tornRange?.segment === last.segment ? tornRange.to : last.end;
-  const bytes = new Uint8Array(end - lastStart);
-  bytes.set(content.subarray(lastStart, last.end));
-  openAndWrite(disk, last.segment, lastStart, bytes, (error, file) => {
+  const { lastBatch, lastBatchStart, tornRange } = folder.log;
+  const content = segmentContent(folder, lastBatch.segment);
+  const end = tornRange?.segment === lastBatch.segment ? tornRange.to : lastBatch.end;
+  const bytes = new Uint8Array(end - lastBatchStart);
+  bytes.set(content.subarray(lastBatchStart, lastBatch.end));
+  openAndWrite(disk, lastBatch.segment, lastBatchStart, bytes, (error, file) => {
     if (error !== undefined) return done(error);
     const capacity = content.length;
-    const current = { ...folder.log.usedSegments.at(-1)!, file, offset: last.end, capacity };
+    const current = { ...folder.log.usedSegments.at(-1)!, file, offset: lastBatch.end, capacity };
     repairSpare(disk, folder, (failure, spare) => {
       if (failure === undefined) done(undefined, current, spare);
       else file.close(() => done(failure));

@@ -18,16 +18,16 @@ export function describeSocketError({ code = '', message }: NodeJS.ErrnoExceptio
 }
 
 function explainListenError(error: NodeJS.ErrnoException, host: string, port: number): string {
-  const place = `port ${port} on ${host}`;
+  const location = `port ${port} on ${host}`;
   switch (error.code) {
     case 'EADDRINUSE':
-      return `${place} is taken by another program; free it or choose another with --listen`;
+      return `${location} is taken by another program; free it or choose another with --listen`;
     case 'EADDRNOTAVAIL':
     case 'ENOTFOUND':
       return `${host} is not an address of this machine; choose one that is with --listen`;
     case 'EACCES':
-      return `${place} may not be opened by this user; choose one above 1023 with --listen`;
+      return `${location} may not be opened by this user; choose one above 1023 with --listen`;
     default:
-      return `cannot listen on ${place}: ${error.message}`;
+      return `cannot listen on ${location}: ${error.message}`;
   }
 }

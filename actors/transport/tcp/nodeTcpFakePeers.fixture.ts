@@ -109,14 +109,17 @@ export async function startSilentServer(
 }
 
 /** Starts a TLS server that counts the bytes it receives. */
-export async function startTlsServer(tls: TlsOptions, port: number): Promise<{ heard: number }> {
-  const listener = { heard: 0 };
+export async function startTlsServer(
+  tls: TlsOptions,
+  port: number,
+): Promise<{ receivedBytes: number }> {
+  const listener = { receivedBytes: 0 };
   const sockets: Socket[] = [];
   const server = createTlsServer({ ...tls, rejectUnauthorized: false }, (socket) => {
     sockets.push(socket);
     socket.on('error', () => {});
     socket.on('data', (chunk) => {
-      listener.heard += chunk.length;
+      listener.receivedBytes += chunk.length;
     });
   });
   server.on('tlsClientError', () => {});

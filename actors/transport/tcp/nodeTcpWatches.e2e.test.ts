@@ -19,12 +19,12 @@ function clientOf(port: number, options: Partial<TcpClientOptions> = {}) {
   client.notices$.subscribe((notice) => {
     if (notice.type === 'refused') reasons.push(notice.reason);
   });
-  const ask = (kind: Forwarded['kind'], length = 1): ForwardAnswer[] => {
+  const sendRequest = (kind: Forwarded['kind'], length = 1): ForwardAnswer[] => {
     const responses: ForwardAnswer[] = [];
     client.request(asked(kind, new Uint8Array(length)), (response) => responses.push(response));
     return responses;
   };
-  return { ask, close, reasons };
+  return { sendRequest, close, reasons };
 }
 
 /** Keeps watches pending, and echoes all other requests. */
@@ -42,10 +42,10 @@ describe('watches', () => {
     const pair = await pairOf({ client: { requestsMax: 1, queueBytesMax: 1_000 } });
     await openPair(pair);
     const pendingWatches = holdWatches(pair.a);
-    const { ask } = clientOf(pair.ports.a, { requestsMax: 1 });
-    for (let n = 0; n < 3; n++) ask('watch', 300);
+    const { sendRequest } = clientOf(pair.ports.a, { requestsMax: 1 });
+    for (let n = 0; n < 3; n++) sendRequest('watch', 300);
     await eventually(() => pendingWatches.length === 3, 'they arrive');
-    const command = ask('command', 900);
+    const command = sendRequest('command', 900);
     await eventually(() => command.length === 1, 'a command is answered');
     expect(command[0]!.type).toBe('done');
   });
@@ -59,18 +59,18 @@ describe('watches', () => {
       const pair = await pairOf(serverOptions);
       await openPair(pair);
       const pendingWatches = holdWatches(pair.a);
-      const { ask } = clientOf(pair.ports.a, clientOptions);
-      const early = [ask('watch'), ask('watch'), ask('watch')];
+      const { sendRequest } = clientOf(pair.ports.a, clientOptions);
+      const early = [sendRequest('watch'), sendRequest('watch'), sendRequest('watch')];
       await eventually(() => early[2]!.length === 1, 'the third is answered');
       const reason = expect.stringMatching(/^2 watches of one connection .*watch less/u) as string;
       expect(early).toEqual([[], [], [{ type: 'notDone', reason }]]);
       await eventually(() => pendingWatches.length === 2, 'the others arrive');
-      const late = ask('watch');
+      const late = sendRequest('watch');
       await eventually(() => late.length === 1, 'one more is answered');
       expect(late).toEqual([{ type: 'notDone', reason }]);
       echo(pendingWatches[0]!);
       await eventually(() => early[0]!.length === 1, 'one is answered');
-      ask('watch');
+      sendRequest('watch');
       await eventually(() => pendingWatches.length === 3, 'there is room again');
     },
   );
@@ -79,8 +79,8 @@ describe('watches', () => {
     const pair = await pairOf({ client: { queueBytesMax: 1_000 } });
     await openPair(pair);
     holdWatches(pair.a);
-    const { ask } = clientOf(pair.ports.a);
-    const responses = [ask('watch', 600), ask('watch', 600)];
+    const { sendRequest } = clientOf(pair.ports.a);
+    const responses = [sendRequest('watch', 600), sendRequest('watch', 600)];
     await eventually(() => responses[1]!.length === 1, 'the second is answered');
     expect(responses).toMatchObject([[], [{ type: 'notDone' }]]);
   });
@@ -89,8 +89,8 @@ describe('watches', () => {
     const pair = await pairOf({ client: { queueBytesMax: 100_000 } });
     await openPair(pair);
     const pendingWatches = holdWatches(pair.a);
-    const { ask } = clientOf(pair.ports.a);
-    const responses = Array.from({ length: 10 }, () => ask('watch'));
+    const { sendRequest } = clientOf(pair.ports.a);
+    const responses = Array.from({ length: 10 }, () => sendRequest('watch'));
     await eventually(() => pendingWatches.length === 10, 'they arrive');
     // Respond within one tick, so the client cannot read in between.
     for (const item of pendingWatches)
@@ -105,9 +105,9 @@ describe('watches', () => {
     const pair = await pairOf();
     await openPair(pair);
     const pendingWatches = holdWatches(pair.a);
-    const { ask, close } = clientOf(pair.ports.a);
-    ask('watch');
-    ask('watch');
+    const { sendRequest, close } = clientOf(pair.ports.a);
+    sendRequest('watch');
+    sendRequest('watch');
     await eventually(() => pendingWatches.length === 2, 'they arrive');
     let disconnectCount = 0;
     for (const item of pendingWatches) item.whenGone(() => disconnectCount++);
@@ -122,15 +122,15 @@ describe('a silent server', () => {
   it('gets a longer timeout for watches than for other requests', async () => {
     const pair = await pairOf();
     const silentServer = await startSilentServer(pair);
-    const { ask, reasons } = clientOf(pair.ports.b, { silenceMs: 30, watchHoldMs: 90 });
-    let first = ask('watch');
+    const { sendRequest, reasons } = clientOf(pair.ports.b, { silenceMs: 30, watchHoldMs: 90 });
+    let first = sendRequest('watch');
     await eventually(() => {
       // The timeout expired during the handshake.
-      if (first[0]?.type === 'notDone') first = ask('watch');
+      if (first[0]?.type === 'notDone') first = sendRequest('watch');
       return first[0]?.type === 'unknown';
     }, 'the watch is given up');
     expect(reasons.join()).toContain('no response to pending requests for 120 ms');
-    const [watch, command] = [ask('watch'), ask('command')];
+    const [watch, command] = [sendRequest('watch'), sendRequest('command')];
     await eventually(() => watch.length === 1 && command.length === 1, 'both are given up');
     expect(reasons.join()).toContain('no response to pending requests for 30 ms');
     await eventually(() => silentServer.sockets.length > 1, 'the client has redialed');
@@ -140,10 +140,10 @@ describe('a silent server', () => {
     const pair = await pairOf();
     const frames: number[] = [];
     await startSilentServer(pair, (body) => void frames.push(body[1]!));
-    const { ask, reasons } = clientOf(pair.ports.b, { silenceMs: 30, watchHoldMs: 60_000 });
-    ask('watch');
+    const { sendRequest, reasons } = clientOf(pair.ports.b, { silenceMs: 30, watchHoldMs: 60_000 });
+    sendRequest('watch');
     await eventually(() => frames.length === 1, 'the watch arrives');
-    const command = ask('command');
+    const command = sendRequest('command');
     await eventually(() => command.length === 1, 'the command is given up');
     expect(reasons.join()).toContain('no response to pending requests for 30 ms');
   });

@@ -101,7 +101,7 @@ describe('a server', () => {
     await opened(pair.a, pair.options('a'));
     await eventually(() => reason.test(reasonsOf(notices)), 'a reports it');
     pair.a.send('b', 0, heartbeat('a', 1));
-    expect(listener.heard).toBe(0);
+    expect(listener.receivedBytes).toBe(0);
   });
 
   it('does not listen with the certificate of another server', async () => {
