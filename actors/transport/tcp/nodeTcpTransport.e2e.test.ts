@@ -152,7 +152,7 @@ describe('reconnecting', () => {
     await opened(b, options('b'));
     await opened(a, { ...options('a'), servers });
     await eventually(
-      () => reasonsOf(notices).includes('a reports the mismatch'),
+      () => reasonsOf(notices).includes('this is "b", not "c"'),
       'a reports the mismatch',
     );
   });
