@@ -1,8 +1,9 @@
 /**
- * Whoever has made an actor, for its actions, which are the same for all actors of a chart.
+ * Links an XState actor to the object that created it, so that all actors of a chart can share one
+ * set of actions.
  *
- * The actor has its owner itself. V8 would keep the entries of a WeakMap, with all that they hold,
- * until the next full collection: every transaction and every piece of a move.
+ * The link is a property of the actor. With a WeakMap, V8 would retain every transaction and every
+ * chunk of a move until the next full garbage collection.
  */
 const owner = Symbol('owner');
 

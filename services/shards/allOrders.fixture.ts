@@ -1,18 +1,18 @@
-/** For tests: tries every order of events, and says whether something wrong can come of one. */
+/** A small model checker, and a model of shard moves for it. */
 import type { TableOrder } from './shardOrder.js';
 import { type PackedShardTable, type ShardHolder, ShardTable } from './shardTable.js';
 
 export interface Orders<World> {
   readonly start: World;
-  /** All worlds that may come next. */
+  /** Returns every possible next state. */
   readonly successors: (world: World) => Iterable<World>;
-  /** What must never be; undefined if all is well. */
+  /** Safety: returns the violated invariant, if any. */
   readonly wrong: (world: World) => string | undefined;
-  /** What must stay possible for ever. */
+  /** Liveness: a goal state must be reachable from every state. */
   readonly isGoal: (world: World) => boolean;
 }
 
-/** How many worlds there are, and what is wrong: *stuck* if one has lost sight of the goal. */
+/** Returns the state count and the first violation: `stuck` if a state cannot reach a goal. */
 export function explore<World>({ start, successors, wrong, isGoal }: Orders<World>) {
   const seen = new Map([[nameOf(start), 0]]);
   const worlds = [start];
@@ -41,7 +41,7 @@ function nameOf(world: unknown): string {
   );
 }
 
-/** From how many worlds no goal can be reached. */
+/** Counts the states from which no goal is reachable. */
 function stuck(comesFrom: readonly (readonly number[])[], goals: readonly number[]): number {
   const free = new Set(goals);
   const work = [...goals];
@@ -55,13 +55,13 @@ function stuck(comesFrom: readonly (readonly number[])[], goals: readonly number
   return comesFrom.length - free.size;
 }
 
-/** A group as a world has it. */
+/** The serialized state of a group. */
 export interface PackedGroup {
   readonly text: string;
   readonly packed: PackedShardTable;
 }
 
-/** A group whose one shard holds a text, to which clients append. */
+/** A group with one shard, which holds a text that clients append to. */
 export class TextGroup implements ShardHolder {
   text: string;
   readonly table: ShardTable;
@@ -91,7 +91,7 @@ export class TextGroup implements ShardHolder {
 export const shard = { first: 0, last: 0 };
 const none = new Uint8Array(0);
 
-/** One move as whoever drives it may know it: nothing before it began. */
+/** A mover's knowledge of a move that has begun. */
 export interface Drive {
   readonly move: number;
   readonly text: string;
@@ -102,13 +102,13 @@ export interface World {
   readonly groups: readonly PackedGroup[];
   readonly drives: readonly (Drive | null)[];
   readonly acknowledged: string;
-  /** Index of the next entry that begins a move: no other one matters. */
+  /** The log index for the next `begin` entry. Other indexes do not matter. */
   readonly index: number;
 }
 
 export type Moves = readonly (readonly [from: number, to: number])[];
 
-/** The world after one entry, in the log of one group. */
+/** Returns the state after one group has applied one entry. */
 export function after<W extends World>(
   world: W,
   number: number,
@@ -120,7 +120,7 @@ export function after<W extends World>(
   return { ...world, groups: world.groups.with(number, group.pack()), ...changed };
 }
 
-/** What may come next of one move, whoever drives it, and as late as can be. */
+/** Yields every possible next step of a move, including steps by stale movers. */
 export function* driven<W extends World>(
   world: W,
   place: number,
@@ -144,7 +144,7 @@ export function* driven<W extends World>(
   }
   const { floor } = new TextGroup(world.groups[from]!, `${from}`, make).table;
   const bytes = new TextEncoder().encode(drive.text);
-  // Whoever is stale believes in an older floor: that of when the move began.
+  // A stale mover sends the low watermark from when the move began.
   for (const [attempt, said] of [
     [1, drive.move],
     [2, floor],

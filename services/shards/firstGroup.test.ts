@@ -1,6 +1,6 @@
 /**
- * A cluster that was never given a second group is one of a release without groups: what it writes
- * is, byte by byte, what release 395a812 has written.
+ * Tests that a cluster that has never had a second group writes the same bytes as release 395a812,
+ * which has no sharding.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
@@ -12,14 +12,14 @@ import { slotCodec } from '../kv/store/slots.js';
 import { sharded } from './sharded.js';
 
 const folder = new URL('../../fixtures/395a812/keyValue/s1/', import.meta.url);
-const neighbours = { execute: () => Promise.reject(new Error('there is none')) };
+const neighbours = { execute: () => Promise.reject(new Error('no other groups')) };
 
 function firstGroup() {
   const options = { group: 'main', isFirst: true, neighbours, codec: slotCodec };
   return sharded(shardableKvStateMachine(), options);
 }
 
-/** What the state machine of that release wrote into its newest snapshot. */
+/** The state machine's bytes in that release's newest snapshot. */
 function written(): Buffer {
   const newest = readdirSync(folder)
     .filter((name) => name.startsWith('snapshot'))
@@ -41,7 +41,7 @@ it('writes the snapshots of release 395a812', () => {
   expect(Buffer.concat([...machine.snapshot()]).equals(state)).toBe(true);
 });
 
-it('does so until there is a second group, whatever was refused before', () => {
+it('keeps that format until a second group joins, even after rejected control commands', () => {
   const [machine, plain] = [firstGroup(), shardableKvStateMachine()];
   const key = new TextEncoder().encode('key');
   const bytesOf = (one: typeof plain | typeof machine) => Buffer.concat([...one.snapshot()]);
@@ -54,7 +54,7 @@ it('does so until there is a second group, whatever was refused before', () => {
   expect(bytesOf(machine).equals(bytesOf(plain))).toBe(false);
 });
 
-it('has each order in an entry that release 395a812 refuses to read', () => {
+it('marks control commands as unreadable by release 395a812', () => {
   const machine = firstGroup();
   expect(machine.isNewer!(slotCodec.order({ order: 'end', move: 1, isTaken: true }))).toBe(true);
   expect(machine.isNewer!(encodeCommand(operation.clear, 0))).toBe(false);

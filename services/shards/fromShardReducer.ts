@@ -1,20 +1,20 @@
-/** A state machine in shards out of a state for each and a function: what most programs need. */
+/** Builds a shardable state machine from a per-shard state and a reducer. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Shardable } from './shardable.js';
 
 export interface ShardReducer<S, C, R> {
   readonly shardCount: number;
-  /** The one shard that a command is about; a query is the number of a shard. */
+  /** The shard that a command accesses. A query is a shard number. */
   shardOf(command: C): number;
-  /** What each shard begins with: data, as JSON can hold it, which nobody changes. */
+  /** The initial state of every shard. Must be JSON-serializable, and is never mutated. */
   readonly initial: S;
-  /** Answers the shard's next state and the command's result, and changes neither argument. */
+  /** Returns the shard's next state and the command's result. Must not mutate its arguments. */
   apply(state: S, command: C): { state: S; result: R };
-  /** Why a transaction that this command is in must not be done; undefined: it may. */
+  /** Precondition in a transaction: return a result to abort it, or undefined to allow it. */
   refuses?(state: S, command: C): R | undefined;
 }
 
-/** A state machine for `sharded`. A query for a shard answers its whole state. */
+/** Returns a factory of state machines for `sharded`. A query returns a shard's whole state. */
 export function fromShardReducer<S, C, R>(
   reducer: ShardReducer<S, C, R>,
 ): () => Shardable<C, R, number, S> {
@@ -34,7 +34,7 @@ export function fromShardReducer<S, C, R>(
       },
       refuses: (command) => reducer.refuses?.(stateOf(shardOf(command)), command),
       query: stateOf,
-      // One piece for each shard.
+      // One chunk per shard.
       give({ first, last }, from) {
         const shard = from?.length === undefined ? first : (jsonCodec.decode(from) as number);
         const piece = jsonCodec.encode([...states].filter(([one]) => one === shard));

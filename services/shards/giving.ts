@@ -1,30 +1,30 @@
 /**
- * How a group gives another one what the plan wants there: a few shards at a time, as the leader
- * sees it of the group that gives. Before the first, and after each silence, it asks for a sign of
- * life, so that a group without a majority holds up no more than what is on its way to it.
+ * The statechart by which the source group's leader rebalances shards to one destination, a few at
+ * a time. It probes the destination before the first move and after each failure, so that a group
+ * without a quorum blocks only the shards already in flight.
  */
 import { setup } from 'xstate';
 
 export type GivingEvent =
-  /** The other group has answered, and knows the plan. */
+  /** The destination has responded and knows the plan. */
   | { readonly type: 'alive' }
   | { readonly type: 'silent' }
-  /** Some shards are on their way; or it would not begin. */
+  /** A move has started, or was rejected by the source group. */
   | { readonly type: 'begun' | 'notBegun' }
-  /** The plan wants nothing more there. */
+  /** The plan assigns no more of this group's shards to the destination. */
   | { readonly type: 'nothingDue' }
-  /** The taker has decided: it has what was on its way; or that comes back here. */
+  /** The destination's decision: it accepted the shards, or they stay with the source. */
   | { readonly type: 'taken' | 'refused' }
   | { readonly type: 'wake' };
 
 export const givingMachine = setup({
   types: { events: {} as GivingEvent },
   actions: {
-    /** Tells the other group the plan, and waits for its answer. */
+    /** Sends the plan to the destination, as a liveness probe. */
     ask: () => {},
-    /** Begins to move the next shards that are due. */
+    /** Starts to move the next shards. */
     begin: () => {},
-    /** Wakes after a while. */
+    /** Backs off, then sends `wake`. */
     rest: () => {},
   },
 }).createMachine({
@@ -36,7 +36,7 @@ export const givingMachine = setup({
       entry: 'begin',
       on: { begun: 'moving', notBegun: 'resting', nothingDue: 'ended' },
     },
-    // That they were taken is a sign of life, too.
+    // An accepted move also proves that the destination is alive.
     moving: { on: { taken: 'beginning', refused: 'resting' } },
     resting: { entry: 'rest', on: { wake: 'asking' } },
     ended: { type: 'final' },

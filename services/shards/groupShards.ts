@@ -1,17 +1,17 @@
 /**
- * All that a group knows of shards, besides what is in them: its table, the plan, and where Redis
- * clients find its servers. The orders in its log change it, on every server alike.
+ * A group's replicated sharding metadata: its shard table, the plan, and the addresses of its Redis
+ * front ends. Control commands from the log change it deterministically.
  */
 import { ShardPlanner, type ShardPlannerOptions } from './planning/shardPlanner.js';
 import type { OrderOf, ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
 import { firstShards, type PackedShardTable, type ShardHolder, ShardTable } from './shardTable.js';
 
-/** For snapshots. */
+/** The metadata in snapshots. */
 export interface PackedGroupShards extends PackedShardTable {
   readonly fronts?: ShardStatus['fronts'];
   readonly leader?: ShardStatus['leader'];
-  /** Transactions over several groups, if there ever was one: `ShardTransactions` knows them. */
+  /** The state of `ShardTransactions`, if there has ever been a cross-group transaction. */
   readonly transactions?: unknown;
 }
 
@@ -21,7 +21,7 @@ export class GroupShards {
   readonly #isFirst: boolean;
   #status: ShardStatus;
 
-  /** As a snapshot has it, or as a group begins. */
+  /** Restores the metadata from `packed`, or creates that of a new group. */
   constructor(holder: ShardHolder, options: ShardPlannerOptions, packed?: PackedGroupShards) {
     const { group, isFirst, shardCount } = options;
     const all = isFirst ? [{ first: 0, last: shardCount - 1 }] : [];
@@ -36,12 +36,12 @@ export class GroupShards {
     return this.#table;
   }
 
-  /** The same as long as nothing has changed. */
+  /** The same object until the status changes. */
   get status(): ShardStatus {
     return this.#status;
   }
 
-  /** Whether no order was ever carried out here: then a group is as it began. */
+  /** Whether this is the first group and its metadata is still in the initial state. */
   get isUntouched(): boolean {
     const { sources, nextMove, plan } = this.#table.pack();
     return this.#isFirst && sources.length === 0 && nextMove === 0 && plan === undefined;
@@ -56,7 +56,7 @@ export class GroupShards {
     };
   }
 
-  /** Carries out an order, which stands at `index` in the log, and was written `at` log time. */
+  /** Applies the control command at log index `index`, written at log time `at`. */
   carryOut(order: ShardOrder, { index, at }: { readonly index: number; readonly at: number }) {
     const verdict = this.#carryOut(order, index, at);
     const { owned, open, plan } = this.#table;
@@ -85,7 +85,7 @@ export class GroupShards {
 
   #announce({ server, front, isLeader = false }: OrderOf<'announce'>): ShardVerdict {
     if (this.#table.plan.number === 0) {
-      return { verdict: 'notAnnounced', reason: 'there is no other group that would ask' };
+      return { verdict: 'notAnnounced', reason: 'there is no shard plan yet' };
     }
     const { [server]: known, ...others } = this.#status.fronts;
     const { leader: before } = this.#status;

@@ -1,6 +1,6 @@
 /**
- * Tests of groups that are lost for good: every order in which the others hear of it, while moves
- * are under way that nobody can stop. The lost one lives on, cut off, and knows nothing.
+ * Model-checks the permanent loss of a group: the others learn of it in every order while moves are
+ * in flight. The lost group keeps running, partitioned and unaware.
  */
 import { expect, it } from 'vitest';
 import { triesAll } from '../../properties/support/extent.js';
@@ -19,9 +19,9 @@ import type { ShardStatus } from './shardStatus.js';
 import { firstShards, ShardTable } from './shardTable.js';
 
 interface PlannedWorld extends World {
-  /** All that were made, the newest last. */
+  /** Every plan so far, oldest first. */
   readonly plans: readonly ShardConfiguration[];
-  /** What each group has said that it has, since the second was lost. */
+  /** The shards that each group has reported since the loss. */
   readonly said: readonly (Pick<ShardStatus, 'owned' | 'open'> | null)[];
   readonly isLost: boolean;
 }
@@ -48,7 +48,7 @@ function start(owner: number, moves: Moves): PlannedWorld {
 const opened = ({ groups }: World, make: typeof ShardTable) =>
   groups.map((group, number) => new TextGroup(group, `${number}`, make));
 
-/** Who is served by whom, as far as anybody counts on it. */
+/** The groups that serve the shard, excluding a lost one. */
 const owners = (world: PlannedWorld, make: typeof ShardTable) =>
   opened(world, make).filter(({ serves }, number) => serves && !(world.isLost && number === lost));
 
@@ -81,7 +81,7 @@ function* successors(world: PlannedWorld, moves: Moves, make: typeof ShardTable)
   }
 }
 
-/** The first group has the plan. */
+/** Installs a new plan in the first group, which is the planner. */
 function planned(world: PlannedWorld, plan: ShardConfiguration, make: typeof ShardTable) {
   return after(world, 0, make, ({ table }) => {
     table.follow(plan);
@@ -89,7 +89,7 @@ function planned(world: PlannedWorld, plan: ShardConfiguration, make: typeof Sha
   });
 }
 
-/** A group hears of a plan, and the planner hears what it has. */
+/** Delivers a plan to a group, and the group's status to the planner. */
 function told(
   world: PlannedWorld,
   number: number,
@@ -111,7 +111,7 @@ function exploreLoss(owner: number, moves: Moves, make: typeof ShardTable = Shar
     wrong(world) {
       const [one, other] = owners(world, make);
       if (other !== undefined) return 'two owners';
-      // What only the lost group had is gone; what was written since is not.
+      // Data that only the lost group had is gone, but later writes must survive.
       return one?.text.endsWith(world.acknowledged) === false ? 'lost' : undefined;
     },
     isGoal: (world) => owners(world, make).length === 1,
@@ -119,11 +119,11 @@ function exploreLoss(owner: number, moves: Moves, make: typeof ShardTable = Shar
 }
 
 const cases: readonly [string, number, Moves][] = [
-  ['that has a shard', 1, []],
-  ['on its way to it', 0, [[0, 1]]],
-  ['on its way from it', 1, [[1, 2]]],
+  ['that owns the shard', 1, []],
+  ['while the shard moves to it', 0, [[0, 1]]],
+  ['while the shard moves from it', 1, [[1, 2]]],
   [
-    'on its way past it',
+    'while the shard moves through it',
     0,
     [
       [0, 1],
@@ -131,7 +131,7 @@ const cases: readonly [string, number, Moves][] = [
     ],
   ],
   [
-    'on its way between others',
+    'while the shard moves between other groups',
     0,
     [
       [0, 2],
@@ -149,10 +149,10 @@ it.each(triesAll ? cases : cases.slice(0, -1))(
   },
 );
 
-/** What goes wrong if a table were otherwise. */
+/** Faulty shard tables that the model checker must catch. */
 const mutants: readonly [string, typeof ShardTable, number, Moves][] = [
   [
-    'takes back at once what was on its way to the lost one',
+    'immediately reclaims shards in flight to the lost group',
     class extends ShardTable {
       override pack() {
         const packed = super.pack();
@@ -168,7 +168,7 @@ const mutants: readonly [string, typeof ShardTable, number, Moves][] = [
     ] as const),
   ],
   [
-    'takes something after it has said what it has',
+    'accepts shards after it has reported its status',
     class extends ShardTable {
       override pack() {
         const { plan, ...packed } = super.pack();
@@ -179,6 +179,6 @@ const mutants: readonly [string, typeof ShardTable, number, Moves][] = [
   ],
 ];
 
-it.each(mutants)('it would not, if a group %s', (_, mutant, owner, moves) => {
+it.each(mutants)('a shard gets two owners if a group %s', (_, mutant, owner, moves) => {
   expect(exploreLoss(owner, moves, mutant).wrong).toBe('two owners');
 });

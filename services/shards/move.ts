@@ -1,28 +1,28 @@
 /**
- * A move of shards, as whoever drives it sees it: the leader of the group that gives. Any leader
- * may drive it from any point, and several may at a time, since nothing here decides anything: what
- * counts stands in the logs of both groups (`shardTable.ts`).
+ * The statechart of one shard move, run by the source group's leader. It holds no authoritative
+ * state: that is in the logs of both groups (`shardTable.ts`). So a new leader can take over at any
+ * point, and several can run the same move at once.
  */
 import { assign, setup } from 'xstate';
 import type { ShardVerdict } from './shardOrder.js';
 
 export interface MoveContext {
-  /** Pieces that are staged. */
+  /** The number of chunks sent in this attempt. */
   readonly pieces: number;
   readonly isTaken: boolean;
 }
 
 export type MoveEvent =
-  /** One piece is left, or there was one alone: it goes along when the taker decides. */
+  /** Only the last chunk remains. It is sent with the request to decide. */
   | { readonly type: 'last' }
   | { readonly type: MoveVerdict }
-  /** No answer came, or none that means anything. */
+  /** The response was lost or unintelligible. */
   | { readonly type: 'lost' }
   | { readonly type: 'wake' };
 
 const verdicts = ['staged', 'taken', 'refused', 'incomplete', 'over', 'ended'] as const;
 
-/** What an order of a move may come to. */
+/** The possible results of a move's commands. */
 export type MoveVerdict = (typeof verdicts)[number];
 
 export function isOfMove(verdict: ShardVerdict['verdict'] | undefined): verdict is MoveVerdict {
@@ -32,17 +32,17 @@ export function isOfMove(verdict: ShardVerdict['verdict'] | undefined): verdict 
 export const moveMachine = setup({
   types: { context: {} as MoveContext, events: {} as MoveEvent },
   actions: {
-    /** Begins to stage all of it anew. */
+    /** Restarts the transfer at the first chunk. */
     beginAnew: assign({ pieces: 0 }),
     countPiece: assign({ pieces: ({ context }) => context.pieces + 1 }),
     noteVerdict: assign({ isTaken: ({ event }) => event.type === 'taken' }),
-    /** Reads the next piece, and has it staged at the taker unless it is the last. */
+    /** Reads the next chunk and stages it at the destination, unless it is the last. */
     stage: () => {},
-    /** Asks the taker to decide, with the last piece. */
+    /** Sends the last chunk and asks the destination to decide. */
     askToDecide: () => {},
-    /** Ends the move in the own log, as it was decided. */
+    /** Records the decision in the source group's log. */
     end: () => {},
-    /** Wakes after a while. */
+    /** Backs off, then sends `wake`. */
     rest: () => {},
   },
 }).createMachine({
@@ -56,7 +56,7 @@ export const moveMachine = setup({
       on: {
         staged: { actions: ['countPiece', 'stage'] },
         last: { target: 'deciding', actions: 'countPiece' },
-        // It was decided before, when somebody else drove.
+        // The destination has already decided, for an earlier attempt.
         taken: { target: 'ending', actions: 'noteVerdict' },
         refused: { target: 'ending', actions: 'noteVerdict' },
       },

@@ -1,32 +1,32 @@
-/** Has a group give shards to another, and waits until that is done. */
+/** Client functions to move shards between groups and to query a group's shards. */
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import type { ShardVerdict } from './shardOrder.js';
 import type { Shards } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
-/** A cluster, a server or a client of the group that gives. */
+/** A connection to one group: a cluster, a server or a client. */
 export interface ShardConnection<C> {
   execute(command: C): Promise<unknown>;
   query(query: C): Promise<unknown>;
 }
 
 export interface MoveShardsOptions<C> {
-  /** As the state machine was sharded with. */
+  /** The codec that was passed to `sharded`. */
   readonly codec?: ShardCodec<C, any> | undefined;
-  /** Ends the waiting, not the move. */
+  /** Aborts the wait. The move itself continues. */
   readonly signal?: AbortSignal | undefined;
-  /** The machine's. */
+  /** Defaults to the system clock. */
   readonly clock?: Clock | undefined;
 }
 
-/** So often it looks whether the move is over, ms. */
+/** Poll interval for the end of the move, in ms. */
 const pollMs = 20;
 
 /**
- * Moves shards to the group named `to`. Clients are served meanwhile; only what is on its way is
- * refused, until it has arrived. Rejects, and nothing has moved, where the shards are not all of
- * this group, or are on their way already, or the other group would not have them.
+ * Moves shards from a group to the group named `to`. Only the migrating shards are unavailable
+ * meanwhile. Rejects, with nothing moved, if the source does not own all the shards, if they are
+ * already migrating, or if the destination rejects them.
  */
 export async function moveShards<C>(
   from: ShardConnection<C>,
@@ -38,7 +38,7 @@ export async function moveShards<C>(
   const answer = await from.execute(codec.order({ order: 'begin', first, last, to }));
   const begun = codec.readAnswer(answer) as ShardVerdict | undefined;
   if (begun?.verdict !== 'begun') {
-    throw new Error(begun?.verdict === 'notBegun' ? begun.reason : 'this group has no shards');
+    throw new Error(begun?.verdict === 'notBegun' ? begun.reason : 'this group is not sharded');
   }
   for (;;) {
     signal?.throwIfAborted();
@@ -48,17 +48,17 @@ export async function moveShards<C>(
       continue;
     }
     const isHere = owned.some((shards) => shards.first <= first && first <= shards.last);
-    if (isHere) throw new Error(`group ${to} would not have shards ${first} to ${last}`);
+    if (isHere) throw new Error(`group ${to} rejected shards ${first} to ${last}`);
     return;
   }
 }
 
-/** What a group has, and what is on its way from it. */
+/** Returns a group's shard status, including its shards and its outgoing moves. */
 export async function shardsAt<C>(
   group: Pick<ShardConnection<C>, 'query'>,
   codec: ShardCodec<C, any> = jsonShardCodec as ShardCodec<C, unknown>,
 ): Promise<ShardStatus> {
   const status = codec.readAnswer(await group.query(codec.statusQuery));
-  if (status === undefined || !('owned' in status)) throw new Error('this group has no shards');
+  if (status === undefined || !('owned' in status)) throw new Error('this group is not sharded');
   return status;
 }

@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import { MoveSize } from './moveSize.js';
 
 /**
- * How many moves of how many KiB come to be under way, when their bytes take their time besides two
- * commits. `drag`: the share of that time by which they delay the commit of the giver.
+ * Returns the steady-state number of parallel moves and their size in KiB. `drag` is the fraction
+ * of the transfer time by which moves delay the source group's commits.
  */
 function settled(bytesPerMs: number, commitMs: number, drag = 0): [number, number] {
   let asked = 0;
@@ -24,7 +24,7 @@ it('fills one entry, however long that takes', () => {
   expect(settled(1, 2)).toEqual([1, 224]);
 });
 
-it('takes along as many shards as arrive in 12 ms, where only they can be counted', () => {
+it('moves as many shards as arrive in 12 ms if their sizes are unknown', () => {
   const size = new MoveSize(undefined);
   const count = () => size.firstOf({ first: 1, last: 9_999 }).last;
   size.answered(2);
@@ -32,21 +32,21 @@ it('takes along as many shards as arrive in 12 ms, where only they can be counte
   expect(count()).toBe(80);
 });
 
-it('begins more moves where there is time for them, and none of two pieces', () => {
+it('runs more moves in parallel when time allows, each of one chunk', () => {
   expect(settled(50 * 1024, 2)).toEqual([1, 224]);
   expect(settled(100 * 1024, 2)).toEqual([3, 224]);
   expect(settled(1e9, 2)).toEqual([8, 224]);
 });
 
-it('takes no less where commits alone take longer', () => {
+it('does not shrink the window when commits alone exceed the target', () => {
   expect(settled(20 * 1024, 40)).toEqual([3, 224]);
 });
 
-it('takes less where it is the moves that make commits slow', () => {
+it('shrinks the window when the moves themselves slow down commits', () => {
   expect(settled(100 * 1024, 2, 1)).toEqual([1, 224]);
 });
 
-it('takes one shard at least, and none that is not due', () => {
+it('moves at least one shard, and none outside the range', () => {
   const byBytes = new MoveSize(({ first }) => first - 1);
   expect(byBytes.firstOf({ first: 3, last: 9 })).toEqual({ first: 3, last: 3 });
   const byCount = new MoveSize(undefined);

@@ -1,4 +1,4 @@
-/** Two groups in one process, whose slots move to and fro while clients count. */
+/** Moves slots back and forth between two in-process groups while clients increment keys. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
 import { encodeCommand, operation } from '../kv/store/kvCommand.js';
@@ -31,7 +31,7 @@ afterAll(async () => {
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (reply: Uint8Array) => new TextDecoder().decode(reply);
 
-/** Asks as a client of Redis Cluster does: where it is told to, and again where it is busy. */
+/** Sends a command like a Redis Cluster client: follows MOVED and retries on TRYAGAIN. */
 async function ask(command: Uint8Array, first = 'west'): Promise<string> {
   for (let at = first; ; ) {
     const reply = text(await groups.get(at)!.execute(command));
@@ -40,7 +40,7 @@ async function ask(command: Uint8Array, first = 'west'): Promise<string> {
   }
 }
 
-it('loses and doubles nothing', async () => {
+it('neither loses nor duplicates a write', async () => {
   const keys = Array.from({ length: 200 }, (_, number) => bytes(`key ${number}`));
   const counts = keys.map(() => 0);
   let isOver = false;

@@ -1,6 +1,6 @@
 /**
- * What each event makes of a plan: the next configuration, or an error in one line, and then
- * nothing has changed. All here is pure: every server plans alike.
+ * The plan's transition function: computes the next configuration from an event. It is pure, so
+ * every server computes the same plan.
  */
 
 import { ownersAnew } from './planning/ownersAnew.js';
@@ -17,32 +17,32 @@ import type { ShardStatus } from './shardStatus.js';
 
 export type ShardsEvent =
   | { readonly type: 'join'; readonly groups: ShardGroups }
-  /** Their shards go to the others; a group may join again. */
+  /** The groups' shards are reassigned to the others. A group may join again later. */
   | { readonly type: 'leave'; readonly groups: readonly string[] }
-  /** Gives shards to a group, until the next one that joins or leaves has all balanced again. */
+  /** Assigns shards to a group, until the next join or leave rebalances the plan. */
   | (Shards & { readonly type: 'move'; readonly group: string })
-  /** The servers of these groups are to be found elsewhere. */
+  /** Updates the server addresses of the groups. */
   | { readonly type: 'locate'; readonly groups: ShardGroups }
-  /** These groups are lost for good, and what only they have: it begins empty elsewhere. */
+  /** Declares groups permanently lost. Shards that only they had restart empty elsewhere. */
   | { readonly type: 'lose'; readonly groups: readonly string[] }
-  /** All others have said what they have, since the configuration `seeking`. */
+  /** Ends the recovery that began at configuration `seeking`, with each survivor's shards. */
   | {
       readonly type: 'found';
       readonly seeking: number;
       readonly has: Readonly<Record<string, Pick<ShardStatus, 'owned' | 'open'>>>;
     }
-  /** These have left, and have nothing any more; nothing is on its way to them. */
+  /** These leaving groups are drained: they own no shards, and none is in flight to them. */
   | { readonly type: 'emptied'; readonly groups: readonly string[] }
-  /** What a planner told others before it was lost, and this one, its successor, did not hear. */
+  /** Merges a configuration that a lost planner broadcast and its successor missed. */
   | { readonly type: 'learn'; readonly configuration: ShardConfiguration };
 
-/** How many groups there may be; more are refused. */
+/** The maximum number of groups. */
 export const groupsMax = 100;
 
 type EventOf<T extends ShardsEvent['type']> = Extract<ShardsEvent, { type: T }>;
 type Change = Partial<ShardConfiguration>;
 
-/** Throws for what would change nothing, or names nobody. */
+/** Returns the next configuration. Throws if the event is invalid or would change nothing. */
 export function nextConfiguration(
   latest: ShardConfiguration,
   event: ShardsEvent,
@@ -50,7 +50,7 @@ export function nextConfiguration(
 ): ShardConfiguration {
   const change = { passedOnBy: undefined, ...changeBy(latest, event, count) };
   const changed = { ...latest, ...change, number: latest.number + 1 };
-  // What there is nothing to say of is left out: most plans are three lines.
+  // Omit empty optional fields, to keep plans short.
   const said = Object.entries(changed).filter(
     ([name, value]) => name in unplanned || isSaid(value),
   );
@@ -89,7 +89,7 @@ function joined(latest: ShardConfiguration, event: EventOf<'join'>, count: numbe
   if (twice !== undefined) throw new Error(`${twice} has joined already`);
   const gone = names.find((name) => isLost(latest, name));
   if (gone !== undefined) {
-    throw new Error(`${gone} was given up as lost: join with another name, and empty`);
+    throw new Error(`${gone} was given up as lost: join with another name and no data`);
   }
   const groups = { ...latest.groups, ...event.groups };
   const all = Object.keys(groups);
@@ -108,7 +108,7 @@ function left(latest: ShardConfiguration, event: EventOf<'leave'>, count: number
     throw new Error(`${planner} cannot leave: no group would be left`);
   }
   const gone = Object.entries(latest.groups).filter(([name]) => !Object.hasOwn(groups, name));
-  // A controller of its own is not told when they are empty.
+  // A standalone controller never learns that a group is drained, so cap the list.
   const most = planner === undefined ? groupsMax : Number.POSITIVE_INFINITY;
   const leaving = Object.fromEntries(
     [...Object.entries(latest.leaving ?? {}), ...gone].slice(-most),
@@ -117,7 +117,7 @@ function left(latest: ShardConfiguration, event: EventOf<'leave'>, count: number
   return { groups, leaving, ranges, ...(isPassedOn ? passedOn(latest, heir!) : {}) };
 }
 
-/** The plan has another planner from here on, which knows all that this one has told. */
+/** Hands the planner role to a successor, which knows every configuration so far. */
 function passedOn({ planner, takeovers = [], number }: ShardConfiguration, heir: string): Change {
   return { planner: heir, passedOnBy: planner, takeovers: [...takeovers, number] };
 }
@@ -131,7 +131,7 @@ function moved(latest: ShardConfiguration, event: EventOf<'move'>, count: number
   }
   if (isOwnedBy(latest.ranges, { first, last, group })) {
     const what = first === last ? `shard ${first} is` : `shards ${first} to ${last} are`;
-    throw new Error(`${what} to be in ${group} already`);
+    throw new Error(`${what} already assigned to ${group}`);
   }
   return { ranges: reassigned(latest.ranges, { first, last, group }) };
 }
@@ -142,7 +142,7 @@ function located(latest: ShardConfiguration, event: EventOf<'locate'>): Change {
   const isNews = Object.entries(event.groups).some(
     ([name, servers]) => String(known[name]) !== String(servers),
   );
-  if (!isNews) throw new Error('locate: these addresses are known');
+  if (!isNews) throw new Error('locate: the addresses are unchanged');
   const over = (groups: ShardGroups = {}) =>
     Object.fromEntries(
       Object.entries(groups).map(([name, servers]) => [name, event.groups[name] ?? servers]),
@@ -154,7 +154,7 @@ function lost(latest: ShardConfiguration, event: EventOf<'lose'>, count: number)
   assertNamed('lose', event.groups, { ...latest.leaving, ...latest.groups });
   const groups = except(latest.groups, event.groups);
   const names = Object.keys(groups);
-  if (names.length === 0) throw new Error('these are all groups: none would be left');
+  if (names.length === 0) throw new Error('lose: no group would be left');
   return {
     groups,
     leaving: except(latest.leaving, event.groups),
@@ -166,11 +166,12 @@ function lost(latest: ShardConfiguration, event: EventOf<'lose'>, count: number)
 
 function found(latest: ShardConfiguration, event: EventOf<'found'>): Change {
   const { seeking, groups, leaving } = latest;
-  if (seeking === undefined || seeking !== event.seeking) throw new Error('found: nobody seeks');
+  if (seeking === undefined || seeking !== event.seeking)
+    throw new Error('found: no such recovery is in progress');
   const silent = Object.keys({ ...groups, ...leaving }).find(
     (name) => !Object.hasOwn(event.has, name),
   );
-  if (silent !== undefined) throw new Error(`found: ${silent} has not said what it has`);
+  if (silent !== undefined) throw new Error(`found: ${silent} has not reported its shards`);
   return {
     seeking: undefined,
     anew: { number: latest.number + 1, ranges: ownersAnew(latest, event.has) },
@@ -181,7 +182,7 @@ function emptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Change 
   assertNamed('emptied', event.groups, latest.leaving ?? {});
   const times = event.groups.map((name) => [name, (latest.emptied?.[name] ?? 0) + 1]);
   const { anew } = latest;
-  // One that joins under such a name again is not meant.
+  // A new group that joins under the same name must not inherit these shards.
   const ranges = anew?.ranges.filter(({ group }) => !event.groups.includes(group));
   return {
     leaving: except(latest.leaving, event.groups),
@@ -190,13 +191,14 @@ function emptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Change 
   };
 }
 
-/** Groups that it did not know stay; which shards they have comes out where it is asked for. */
+/** Adds the groups that the successor did not know. Later queries reveal which shards they own. */
 function learned(latest: ShardConfiguration, event: EventOf<'learn'>, count: number): Change {
   const { configuration: before } = event;
   const { takeovers = [], groups, leaving, lost } = latest;
   const place = before.takeovers?.length ?? 0;
   const known = takeovers[place];
-  if (known === undefined || known >= before.number) throw new Error('learn: this is known');
+  if (known === undefined || known >= before.number)
+    throw new Error('learn: the configuration is already known');
   const isNew = ([name]: readonly [string, unknown]) =>
     !isMember(latest, name) && !isLost(latest, name);
   const only = (more: ShardGroups = {}) => Object.fromEntries(Object.entries(more).filter(isNew));

@@ -1,6 +1,6 @@
 /**
- * What leaders tell each other of the plan: whoever is asked to follow it answers with what it has,
- * and with a newer plan, if it knows one.
+ * Exchanges plans between group leaders. A group that receives a plan responds with its status,
+ * which includes the newest plan that it knows.
  */
 import type { Office } from '../../actors/applying/office.js';
 import type { ShardCodec } from './shardCodec.js';
@@ -8,11 +8,11 @@ import { replaces, type ShardConfiguration } from './shardConfiguration.js';
 import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
 
-/** The way to the other groups. */
+/** Connects a group to the other groups. */
 export interface ShardNeighbours<C> {
   /**
-   * Has the group with this name apply a command, at least once, and answers with what came of it.
-   * Rejects where that is not known: it is given again then.
+   * Executes a command in the named group, at least once, and resolves with its result. Rejects if
+   * the outcome is unknown; the command is then retried.
    */
   execute(group: string, command: C): Promise<unknown>;
 }
@@ -21,7 +21,7 @@ export interface PlanTalkOptions<C> {
   readonly office: Office<C>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
-  /** The newest that this group knows. */
+  /** Returns the newest plan that this group knows. */
   readonly plan: () => ShardConfiguration;
 }
 
@@ -33,8 +33,9 @@ export class PlanTalk<C> {
   }
 
   /**
-   * Tells a group the plan. Calls `heard` with what the group has, once it knows this plan; without
-   * anything if there was no answer, or if it has another plan: that comes into the log here.
+   * Sends the plan to a group, and calls `onStatus` with the group's status once it has adopted the
+   * plan. The status is undefined if the group did not respond or has a different plan. In the
+   * latter case, that plan is proposed to this group's log.
    */
   tell(group: string, heard: (status?: ShardStatus) => void): void {
     const { neighbours, codec, plan } = this.#options;
@@ -54,7 +55,7 @@ export class PlanTalk<C> {
       .then(answered, () => heard());
   }
 
-  /** Whether a group keeps an older plan: the one who took over did not know all of it. */
+  /** Whether a group kept its pre-takeover plan, because the new planner had missed part of it. */
   #objects(theirs: ShardConfiguration, ours: ShardConfiguration): boolean {
     return (theirs.takeovers?.length ?? 0) < (ours.takeovers?.length ?? 0);
   }

@@ -1,15 +1,15 @@
 /**
- * How a group is asked whether shards hold what somebody has read, among the queries of its state
- * machine: for many readers at a time, and each gets a yes or a no.
+ * Encodes the validation query of read-only transactions as a state machine query. One query
+ * carries many readings, and its result has one boolean for each.
  */
 import type { ShardReading } from './shardChanges.js';
 
 export interface ReadingsCodec<Q, A> {
   query(readings: readonly ShardReading[]): Q;
-  /** Undefined for a query that is none. */
+  /** Decodes a validation query. Returns undefined for any other query. */
   readQuery(query: unknown): readonly ShardReading[] | undefined;
   answer(same: readonly boolean[]): A;
-  /** Undefined for an answer that is none, as earlier releases give it. */
+  /** Decodes a validation result. Returns undefined for any other, as from earlier releases. */
   readAnswer(answer: unknown): readonly boolean[] | undefined;
 }
 
@@ -17,7 +17,7 @@ interface Marked {
   readonly '@readings'?: unknown;
 }
 
-/** For queries and answers that are values of JSON. */
+/** The codec for JSON queries and results. */
 export const jsonReadingsCodec: ReadingsCodec<unknown, unknown> = {
   query: (readings) => ({ '@readings': readings }),
   readQuery: (query) =>
@@ -27,9 +27,7 @@ export const jsonReadingsCodec: ReadingsCodec<unknown, unknown> = {
     (answer as Marked | null | undefined)?.['@readings'] as readonly boolean[] | undefined,
 };
 
-/**
- * For those that are bytes: none of the machine's may begin with these codes, which are below 128.
- */
+/** The binary codec. Both opcodes must be below 128 and unused by the state machine. */
 export function bytesReadingsCodec(
   queryCode: number,
   answerCode: number,

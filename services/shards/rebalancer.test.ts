@@ -5,7 +5,7 @@ import { type ShardedStateMachine, sharded } from './sharded.js';
 import { type Add, shardedCounters } from './shardedCounters.fixture.js';
 import type { ShardOrder } from './shardOrder.js';
 
-it('begins the next moves while the entries are committed that end the last ones', async () => {
+it('starts the next moves before the entries that end the previous ones are committed', async () => {
   const clock = new ManualClock();
   let index = 0;
   const at = () => ({ index: ++index, term: 1, at: index, random: () => 0 });
@@ -35,7 +35,7 @@ it('begins the next moves while the entries are committed that end the last ones
     propose(command, ended = () => {}) {
       const given = jsonShardCodec.readOrder(command)!;
       proposed.push(given.order);
-      // What ends a move is never committed here.
+      // Entries that end a move are never committed in this test.
       if (given.order === 'end') return;
       west.apply(command, at());
       clock.defer(() => ended(true));

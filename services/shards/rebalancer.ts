@@ -1,7 +1,6 @@
 /**
- * Gives away what the plan wants elsewhere, for as long as this server leads: to each group that is
- * to get something, a few shards at a time. The next leader goes on where this one stopped, since
- * all that counts stands in the log.
+ * The rebalancer runs on a group's leader. It starts moves, a few shards at a time, for the shards
+ * that the plan assigns to other groups. Progress is in the log, so a new leader resumes it.
  */
 import { type Actor, createActor } from 'xstate';
 import type { Office } from '../../actors/applying/office.js';
@@ -21,25 +20,22 @@ export interface ShardGiverOptions<C> {
   readonly machine: Pick<Shardable<C, unknown>, 'fit'>;
   readonly codec: ShardCodec<C, unknown>;
   readonly talk: Pick<PlanTalk<C>, 'tell'>;
-  /** What this group has, and the plan that it knows. */
+  /** Returns this group's shards and its newest plan. */
   readonly status: () => ShardStatus;
-  /** Whether moves may begin: the others know of those who have joined. */
+  /** Whether moves may start: the other groups have been sent the current plan. */
   readonly mayBegin: () => boolean;
 }
 
-/**
- * After a silence, or a move that came to nothing, it asks again in so long, ms; twice as long each
- * time, up to a bound.
- */
+/** Exponential backoff after a failed probe or move, in ms. */
 const restMinMs = 200;
 const restMaxMs = 3_000;
 
 export class ShardGiver<C> {
   readonly #options: ShardGiverOptions<C>;
   readonly #givings = new Map<string, Giving<C>>();
-  /** By the group that takes. */
+  /** The flow-control window of each destination. */
   readonly #sizes = new Map<string, MoveSize>();
-  /** What is about to begin. */
+  /** Ranges whose `begin` command is proposed but not yet applied. */
   readonly #begun = new Set<Shards>();
 
   constructor(options: ShardGiverOptions<C>) {
@@ -47,16 +43,16 @@ export class ShardGiver<C> {
     this.look();
   }
 
-  /** An order was carried out here, or a state restored. */
+  /** Starts the moves that are due. Call after applying a control command or a snapshot. */
   look(): void {
     for (const giving of this.#givings.values()) giving.look();
     const takers = new Set(this.#due().map(({ group }) => group));
     for (const taker of takers) this.#giveTo(taker);
-    // What was measured says little of the time when something is due again.
+    // The measurements will be stale by the next rebalance.
     if (this.#givings.size === 0) this.#sizes.clear();
   }
 
-  /** Has as many moves to a group under way as may be. */
+  /** Starts as many parallel streams to a destination as its window allows. */
   #giveTo(taker: string): void {
     const { machine } = this.#options;
     const size = this.#sizes.get(taker) ?? new MoveSize(machine.fit?.bind(machine));
@@ -72,7 +68,7 @@ export class ShardGiver<C> {
     }
   }
 
-  /** Some shards are there, or back here, as soon as the entry is committed that says so. */
+  /** Reports the destination's decision, before the entry that ends the move is committed. */
   decided(shards: Shards, isTaken: boolean): void {
     for (const giving of this.#givings.values()) giving.decided(shards, isTaken);
   }
@@ -82,7 +78,9 @@ export class ShardGiver<C> {
     this.#givings.clear();
   }
 
-  /** What is here and to be elsewhere, and not on its way yet. */
+  /**
+   * The shards that this group owns, that the plan assigns elsewhere, and that are not in flight.
+   */
   #due(): readonly ShardRange[] {
     const { group, status, mayBegin } = this.#options;
     const { owned, open, plan } = status();
@@ -99,7 +97,7 @@ export class ShardGiver<C> {
 interface GivingOptions<C> extends ShardGiverOptions<C> {
   readonly taker: string;
   readonly size: MoveSize;
-  /** The next shards that are due there, unless fewer moves are to go at once. */
+  /** Returns the next shards for the destination, or undefined if none are due or allowed. */
   readonly next: () => ShardRange | undefined;
   readonly begun: Set<Shards>;
   readonly ended: () => void;
@@ -111,11 +109,11 @@ interface Moving {
   readonly commitMs: number;
 }
 
-/** One move after another, to one group. */
+/** A sequence of moves to one destination. */
 class Giving<C> {
   readonly #options: GivingOptions<C>;
   readonly #actor: Actor<typeof givingMachine>;
-  /** What is on its way, since when, and how long it took until that was committed, ms. */
+  /** The move in flight, with its start time and the commit latency of its `begin` entry. */
   #moving: Moving | undefined;
   #restMs = restMinMs;
   #cancel: Cancel | undefined;
@@ -124,7 +122,7 @@ class Giving<C> {
   constructor(options: GivingOptions<C>) {
     this.#options = options;
     const { clock } = options.office;
-    // Nothing is sent while an entry is applied, or the chart takes a step.
+    // Defer effects, so that nothing is sent while an entry is applied or the chart is in a step.
     const soon = (run: () => void) => () => clock.defer(() => this.#isStopped || run());
     this.#actor = createActor(
       givingMachine.provide({
@@ -142,7 +140,7 @@ class Giving<C> {
     this.#actor.start();
   }
 
-  /** What was on its way may have arrived, or be back. */
+  /** Checks whether the move in flight has ended. */
   look(): void {
     const moving = this.#moving;
     if (moving === undefined) return;
@@ -151,7 +149,7 @@ class Giving<C> {
     this.#ended(moving, !owned.some((own) => overlap(own, moving.shards)));
   }
 
-  /** The next move begins while the entry is committed that ends this one. */
+  /** Lets the next move start while the entry that ends this one is being committed. */
   decided(shards: Shards, isTaken: boolean): void {
     const moving = this.#moving;
     if (moving === undefined || !overlap(moving.shards, shards)) return;

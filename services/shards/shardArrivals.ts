@@ -1,27 +1,26 @@
 /**
- * What a group knows of moves that others give it: the pieces that are here, and what it has
- * decided. It remembers each decision until the giver says that it has heard of it, so that nothing
- * that comes late or twice means anything.
+ * The destination's state for incoming moves: staged chunks and decisions. A decision is kept until
+ * the source's low watermark passes it, which makes late and duplicate commands harmless.
  */
 import type { OrderOf, ShardVerdict } from './shardOrder.js';
 
-/** What is known of the moves of one other group. */
+/** The incoming moves from one source group. */
 interface Source {
-  /** How often it had become empty: a later one may be another group under its name. */
+  /** The source's incarnation. A later incarnation may be a new group with the same name. */
   life: number;
-  /** The moves before this one are over. */
+  /** Low watermark: moves with lower ids have ended. */
   floor: number;
   readonly decided: Map<number, 'taken' | 'refused'>;
   readonly staged: Map<number, Staged>;
 }
 
-/** What one attempt has staged of a move, by places. */
+/** The chunks that one attempt of a move has staged, by chunk index. */
 interface Staged {
   readonly attempt: number;
   readonly pieces: Map<number, Uint8Array>;
 }
 
-/** For snapshots: lists of plain values, and what is staged as it is. */
+/** The state for one source group in snapshots. */
 export interface PackedArrivals {
   readonly group: string;
   readonly life?: number;
@@ -61,7 +60,7 @@ export class ShardArrivals {
     }));
   }
 
-  /** Keeps a piece, unless this move is decided, or its attempt was given up for another. */
+  /** Stores a chunk, unless the move is decided or a later attempt has superseded this one. */
   stage(order: OrderOf<'stage'>): ShardVerdict {
     const { move, attempt, place, bytes } = order;
     const source = this.#sourceOf(order);
@@ -76,7 +75,7 @@ export class ShardArrivals {
     return { verdict: 'staged' };
   }
 
-  /** Decides a move, once: `take` answers whether this group takes what the pieces hold. */
+  /** Decides a move, at most once. `take` installs the chunks and returns whether it accepted. */
   decide(order: OrderOf<'decide'>, take: (pieces: Iterable<Uint8Array>) => boolean): ShardVerdict {
     const { move, attempt, pieces, bytes } = order;
     const source = this.#sourceOf(order);
@@ -92,13 +91,14 @@ export class ShardArrivals {
     return { verdict };
   }
 
-  /** Nobody hears this group any more. */
+  /** Discards the state for a lost group. */
   forget(group: string): void {
     this.#sources.delete(group);
   }
 
   /**
-   * What is known of the moves of whoever gives, less what it has ended; nothing if this one is.
+   * Returns the state for the command's source, after advancing its low watermark. Returns
+   * undefined if the move has ended or belongs to an earlier incarnation.
    */
   #sourceOf({ from, life = 0, move, floor }: OrderOf<'stage' | 'decide'>): Source | undefined {
     const known = this.#sources.get(from);

@@ -1,21 +1,20 @@
 /**
- * Since which entry each shard of a group is as it is, for those who read several groups at one
- * moment. This is no part of the state: each server remembers it for itself, and after a restore
- * everything counts as changed. Indexes are those of the group's log, so whoever has read the state
- * of one server can ask another.
+ * Tracks the log index at which each shard last changed, to validate read-only transactions. This
+ * is not replicated state: each server tracks it locally, and after a restore every shard counts as
+ * changed. Log indexes are common to the group, so any server can validate a read from another.
  */
 import type { Shards } from './shardRanges.js';
 
-/** What somebody has read: these shards, in the state that a server had at this index. */
+/** A read set: the shards that were read, and the log index of the state they were read from. */
 export interface ShardReading {
   readonly index: number;
   readonly shards: readonly number[];
 }
 
 export class ShardChanges {
-  /** By shard, the last entry that changed it. */
+  /** For each shard, the index of the last entry that changed it. */
   readonly #changed: Float64Array;
-  /** What was changed before this entry is not known. */
+  /** Changes before this log index are not tracked. */
   #since = Number.POSITIVE_INFINITY;
   #index = 0;
 
@@ -23,7 +22,7 @@ export class ShardChanges {
     this.#changed = new Float64Array(shardCount);
   }
 
-  /** What is noted from now on is changed by the entry at this index. */
+  /** Attributes subsequent changes to the entry at `index`. */
   begin(index: number): void {
     this.#index = index;
     if (index < this.#since) this.#since = index;
@@ -38,7 +37,7 @@ export class ShardChanges {
     this.#changed.fill(this.#index, first, last + 1);
   }
 
-  /** Whether the shards certainly hold what they held then. */
+  /** Whether the shards are certainly unchanged since the read. */
   isSame({ index, shards }: ShardReading): boolean {
     return index >= this.#since && shards.every((shard) => this.#changed[shard]! <= index);
   }

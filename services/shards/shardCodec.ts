@@ -1,25 +1,25 @@
-/** How orders and their answers are written among the commands and results of a state machine. */
+/** The encoding of sharding's control commands and their results. */
 import { jsonTransactionCodec, type TransactionCodec } from '../transactions/transactionCodec.js';
 import { jsonReadingsCodec, type ReadingsCodec } from './readingsCodec.js';
 import { bringsBytes, bytesOf, type ShardOrder, type ShardVerdict, textOf } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /**
- * How orders are written among the commands of a state machine, and their answers among its
- * results: as values of JSON, unless the machine has a form of its own.
+ * Embeds sharding's control commands in a state machine's command and result types. `order` encodes
+ * a control command and `answer` encodes its result. The default codec uses JSON.
  */
 export interface ShardCodec<C, R> {
   order(order: ShardOrder): C;
-  /** Undefined for a command that is the state machine's own. */
+  /** Decodes a control command. Returns undefined for any other command. */
   readOrder(command: C): ShardOrder | undefined;
-  /** The query that a {@link ShardStatus} answers. */
+  /** The query that returns a {@link ShardStatus}. */
   readonly statusQuery: C;
   isStatusQuery(query: unknown): boolean;
   answer(answer: ShardVerdict | ShardStatus): R;
   readAnswer(answer: unknown): ShardVerdict | ShardStatus | undefined;
-  /** The same for transactions over several groups; without it there are none. */
+  /** The codec for cross-group transactions. Without it, they are disabled. */
   readonly transactions?: TransactionCodec<C, R> | undefined;
-  /** For those who read several groups at one moment; without it they are told nothing. */
+  /** The codec for validating read-only transactions. Without it, they cannot be validated. */
   readonly readings?: ReadingsCodec<C, R> | undefined;
 }
 
@@ -27,7 +27,7 @@ interface Marked {
   readonly '@shards'?: ShardOrder | 'status';
 }
 
-/** For commands and results that are values of JSON. */
+/** The codec for JSON commands and results. */
 export const jsonShardCodec: ShardCodec<unknown, unknown> = {
   order: (order) => ({
     '@shards': bringsBytes(order) ? { ...order, bytes: textOf(order.bytes) } : order,

@@ -1,56 +1,53 @@
-/**
- * Who is to have which shards: what the plan says from one change to the next, and what every group
- * knows of it.
- */
+/** The shard plan: numbered configurations that assign shards to groups. */
 import type { ShardRange } from './shardRanges.js';
 
-/** Groups by name, each with the addresses (`host:port`) at which its servers are heard. */
+/** Groups by name, each with the addresses (`host:port`) of its servers. */
 export type ShardGroups = Readonly<Record<string, readonly string[]>>;
 
-/** Who is to have which shards, from one change to the next. */
+/** One version of the plan, which assigns every shard to a group. */
 export interface ShardConfiguration {
-  /** 0: there is no plan yet. */
+  /** The version number. 0 means that there is no plan yet. */
   readonly number: number;
   readonly groups: ShardGroups;
-  /** All shards, in order; none while there is no group. */
+  /** The assignment of all shards, in ascending order. Empty while there is no group. */
   readonly ranges: readonly ShardRange[];
-  /** The group whose log has the plan; missing where a controller of its own makes it. */
+  /** The group whose log holds the plan. Absent if a standalone controller holds it. */
   readonly planner?: string;
-  /** The group that had the plan until it left with this configuration: it tells the others. */
+  /** The previous planner, if it left with this configuration. It broadcasts the handover. */
   readonly passedOnBy?: string;
-  /** Groups that have left, and may have shards until these are where they are to be. */
+  /** Groups that have left but may still own shards that have not migrated yet. */
   readonly leaving?: ShardGroups;
-  /** Groups that were lost for good. Should one return, it has no shards and gets none. */
+  /** Permanently lost groups. If one returns, it serves no shards and receives none. */
   readonly lost?: ShardGroups;
   /**
-   * While the groups are asked what they have, so that it is known what lost ones had: the number
-   * of the configuration with which that began. No move begins meanwhile.
+   * Set during recovery from a lost group, while the survivors report their shards: the number of
+   * the configuration that started the recovery. No move starts meanwhile.
    */
   readonly seeking?: number;
   /**
-   * Who has what lost groups had, by the configuration of this number: the one that was giving it
-   * to them has it back, and what nobody has begins empty.
+   * The recovered owners of the lost groups' shards, as of configuration `number`. A shard in
+   * flight to a lost group returns to its source. A shard that no survivor has restarts empty.
    */
   readonly anew?: { readonly number: number; readonly ranges: readonly ShardRange[] };
   /**
-   * How often a group of this name has left and become empty: one that joins under it again may be
-   * another, whose log begins with the first entry.
+   * Each group's incarnation: how often a group of this name has left and been drained. A group
+   * that rejoins under the name may be a new one, whose log indexes start again.
    */
   readonly emptied?: Readonly<Record<string, number>>;
   /**
-   * For each time that another group has taken the plan over, as the one that had it left or was
-   * lost: the number of the last configuration before, as far as that is known.
+   * For each change of planner, after a departure or a loss: the number of the last configuration
+   * known from the previous planner.
    */
   readonly takeovers?: readonly number[];
 }
 
-/** What there is before the first group joins. */
+/** The configuration before the first group joins. */
 export const unplanned: ShardConfiguration = { number: 0, groups: {}, ranges: [] };
 
 /**
- * Whether one configuration replaces the other: it has the higher number. After a takeover it does
- * so only if the new planner knows all that the old one has told. Should two groups take over at a
- * time, the one whose name is later has the plan.
+ * Whether `candidate` supersedes `current`. Normally the higher number wins. After a takeover, the
+ * new planner's configuration wins only if that planner knows everything that the old one
+ * broadcast. If two groups take over concurrently, the greater name wins.
  */
 export function replaces(one: ShardConfiguration, other: ShardConfiguration): boolean {
   if (one.number === 0 || other.number === 0) return one.number > other.number;
@@ -62,17 +59,17 @@ export function replaces(one: ShardConfiguration, other: ShardConfiguration): bo
   return planner === rival ? one.number > other.number : planner > rival;
 }
 
-/** The addresses of a group, whether it is here, leaves or was lost; none if it is unknown. */
+/** The addresses of a current, leaving or lost group. Empty for an unknown group. */
 export function addressesOf(plan: ShardConfiguration, group: string): readonly string[] {
   return plan.groups[group] ?? plan.leaving?.[group] ?? plan.lost?.[group] ?? [];
 }
 
-/** Whether a group may have shards. */
+/** Whether a group is current or leaving, and so may own shards. */
 export function isMember({ groups, leaving = {} }: ShardConfiguration, group: string): boolean {
   return Object.hasOwn(groups, group) || Object.hasOwn(leaving, group);
 }
 
-/** Whether nobody hears a group any more. */
+/** Whether a group has been declared permanently lost. */
 export function isLost({ lost = {} }: ShardConfiguration, group: string): boolean {
   return Object.hasOwn(lost, group);
 }

@@ -1,6 +1,6 @@
 /**
- * Drives the moves that the log of this group has open, for as long as this server leads: takes
- * what the shards hold to the other group, piece by piece, has it decide, and ends the move here.
+ * The mover runs on the source group's leader and carries out the group's open moves. It sends the
+ * shards' data in chunks, asks the destination to decide, and records the decision in the log.
  */
 import { type Actor, createActor } from 'xstate';
 import type { Office } from '../../actors/applying/office.js';
@@ -24,29 +24,27 @@ export interface ShardMoverOptions<C> {
   readonly machine: Pick<Shardable<C, unknown>, 'give'>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
-  /** The one in force: a snapshot brings another. */
+  /** Returns the current shard table, which restoring a snapshot replaces. */
   readonly table: () => Pick<ShardTable, 'open' | 'floor' | 'plan'>;
-  /** Whether transactions hold some of these: what they hold may change. */
+  /** Whether a transaction has locked any of the shards, which may then still change. */
   readonly isHeld: (shards: Shards) => boolean;
-  /** The taker has decided, and the entry that ends the move here is on its way. */
+  /** Called when the destination has decided, before the entry that ends the move is committed. */
   readonly decided: (shards: Shards, isTaken: boolean) => void;
 }
 
-/** After an answer that did not come, the move is driven again in so long, ms. */
+/** Retry delay after a missing response, in ms. */
 const restMs = 100;
 
-/**
- * What transactions hold is free within moments: so often it looks, and for so long it waits, ms.
- */
+/** Poll interval and timeout while waiting for transactions to release their locks, in ms. */
 const heldLookMs = 2;
 const heldMsMax = 500;
 
-/** Attempts of one leader; those of a later term have higher numbers. */
+/** Attempt numbers are `term * attemptsPerTerm + n`, so a later leader's are always higher. */
 const attemptsPerTerm = 2 ** 20;
 
 const driveOf = ({ self }: { readonly self: object }) => ownerOf(self) as Drive<any>;
 
-/** One for all moves: to provide a chart with actions takes longer than to drive it. */
+/** Shared by all moves, because `provide` costs more than running the chart. */
 const machine = moveMachine.provide({
   actions: {
     stage: (step) => driveOf(step).stage(step.context.pieces),
@@ -65,10 +63,10 @@ export class ShardMover<C> {
     this.look();
   }
 
-  /** An order was carried out here, or a state restored: moves may have begun, or ended. */
+  /** Starts and stops transfers. Call after applying a control command or a snapshot. */
   look(): void {
     const { open: moves, plan } = this.#options.table();
-    // A lost group hears nothing: what is on its way there waits for the others.
+    // Moves to a lost group stay open until recovery has determined the shards' owner.
     const driven = moves.filter(({ to }) => !isLost(plan, to));
     const open = new Map(driven.map((move) => [move.move, move]));
     for (const [name, drive] of this.#moves) {
@@ -81,22 +79,22 @@ export class ShardMover<C> {
     }
   }
 
-  /** This server leads no more: another one drives on. */
+  /** Stops all transfers, when this server steps down. The next leader resumes them. */
   leave(): void {
     for (const drive of this.#moves.values()) drive.stop();
     this.#moves.clear();
   }
 }
 
-/** One move under way. */
+/** The transfer of one open move. */
 class Drive<C> {
   readonly #options: ShardMoverOptions<C>;
   readonly #move: OpenMove;
   readonly #actor: Actor<typeof moveMachine>;
   #attempt = 0;
-  /** Where the next piece begins. */
+  /** The cursor at which the next chunk starts. */
   #from: Uint8Array | undefined;
-  /** The one that goes along when the taker decides. */
+  /** The last chunk, which is sent with the request to decide. */
   #last: Uint8Array = new Uint8Array(0);
   #cancel: Cancel | undefined;
   #isStopped = false;
@@ -126,12 +124,12 @@ class Drive<C> {
     this.#cancel = this.#options.office.clock.schedule(restMs, () => this.#send({ type: 'wake' }));
   }
 
-  /** Nothing is sent while an entry is applied, or the chart takes a step. */
+  /** Defers `run`, so that nothing is sent while an entry is applied or the chart is in a step. */
   #soon(run: () => void): void {
     this.#options.office.clock.defer(() => this.#isStopped || run());
   }
 
-  /** The log says so. */
+  /** Called when the log has ended the move. */
   ended(): void {
     this.#send({ type: 'ended' });
     this.stop();
@@ -144,8 +142,8 @@ class Drive<C> {
   }
 
   /**
-   * Waits for transactions that began before the move. No driver has had anything decided before
-   * they end, so one that waits for somebody is no reason to keep the shards from others.
+   * Waits for transactions that locked the shards before the move began. No mover requests a
+   * decision while the shards are locked, so it is safe to abort the move on timeout.
    */
   #awaitTransactions(sinceMs: number): void {
     const { clock } = this.#options.office;

@@ -1,4 +1,4 @@
-/** What falls to the leader of a group that has shards: to move them, and to tell of the plan. */
+/** The sharding duties of a group's leader: moving, rebalancing and broadcasting the plan. */
 import type { Office } from '../../actors/applying/office.js';
 import type { GroupShards } from './groupShards.js';
 import { PlanTalk, type ShardNeighbours } from './planExchange.js';
@@ -17,22 +17,22 @@ export interface ShardOfficeOptions<C> {
   readonly machine: Pick<Shardable<C, unknown>, 'give' | 'fit'>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
-  /** What is replicated: a snapshot brings another. */
+  /** Returns the current metadata, which restoring a snapshot replaces. */
   readonly shards: () => GroupShards;
-  /** Whether transactions hold some of these: what they hold may change. */
+  /** Whether a transaction has locked any of the shards, which may then still change. */
   readonly isHeld: (shards: Shards) => boolean;
 }
 
 /**
- * A group that was down may have been given up meanwhile: whoever leads it asks the others, one
- * after another, until one answers.
+ * Contacts the groups in turn until one confirms the plan. A new leader does this because its group
+ * may have been declared lost while it was down.
  */
 function askForNews<C>(talk: PlanTalk<C>, [group, ...others]: readonly string[]): void {
   if (group === undefined) return;
   talk.tell(group, (status) => status ?? askForNews(talk, others));
 }
 
-/** All others that know the plan, beginning with the one that has it. */
+/** The other groups, with the planner first. Empty if this group is the planner. */
 function othersOf({ planner, groups }: ShardConfiguration, group: string): readonly string[] {
   if (planner === group) return [];
   const names = Object.keys(groups).filter((name) => name !== group && name !== planner);
@@ -63,14 +63,14 @@ export class ShardOffice<C> {
     askForNews(talk, othersOf(status().plan, options.group));
   }
 
-  /** An order was carried out here, or a state restored. */
+  /** Call after applying a control command or a snapshot. */
   look(): void {
     this.#mover.look();
     this.#teller.look();
     this.#giver.look();
   }
 
-  /** This server leads no more: another one goes on. */
+  /** Stops all duties, when this server steps down. */
   leave(): void {
     this.#mover.leave();
     this.#teller.leave();

@@ -1,14 +1,6 @@
 /**
- * Orders by which shards move between groups. They stand in the logs of both, among the commands of
- * the state machine that is sharded.
- *
- * The group that gives *begins* a move, and the index of that entry names it from then on. It has
- * what the shards hold *staged* at the other, but for the last piece, with which that group
- * *decides*; the giver *ends* the move as was decided. Each order for the taker says which moves
- * its source has ended: all before `floor`.
- *
- * Where shards are to be says a plan. It is made in the log of one group, by `plan`, and every
- * group is told of it, by `follow`.
+ * Sharding's control commands and their results; `sharded.ts` describes the protocol. Commands are
+ * stored in the groups' logs, so field names and values are part of the stored format.
  */
 import type { ServerId } from '../../machines/entry.js';
 import type { ShardsEvent } from './nextConfiguration.js';
@@ -16,35 +8,40 @@ import type { ShardConfiguration } from './shardConfiguration.js';
 import type { Shards } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
-/** A move as the taker knows it. */
+/** Identifies a move to its destination. */
 interface Move {
-  /** The group that gives, */
+  /** The source group. */
   readonly from: string;
-  /** and the index in its log at which the move began. */
+  /** The move id: the index of its `begin` entry in the source's log. */
   readonly move: number;
-  /** How often that group had left and become empty; missing: 0. */
+  /** The source's incarnation: how often it has left and been drained. Default: 0. */
   readonly life?: number;
+  /** Low watermark: all of the source's moves with lower ids have ended. */
   readonly floor: number;
   /**
-   * Whoever drives a move anew stages all of it anew, under a higher number: what it held may have
-   * expired in part, and pieces of two drivers would not fit together.
+   * The attempt number. A retry restages all chunks under a higher number: data may have expired in
+   * between, so chunks of different attempts would not fit together.
    */
   readonly attempt: number;
 }
 
+/**
+ * A control command. A move consists of `begin` at the source, `stage` and `decide` at the
+ * destination, and `end` at the source. `plan` and `follow` change and distribute the plan.
+ */
 export type ShardOrder =
   | (Shards & { readonly order: 'begin'; readonly to: string })
-  /** The piece at `place`, from 0 on, of what the shards hold: all but the last are staged. */
+  /** Stages the chunk with index `place`, counted from 0. All chunks but the last are staged. */
   | (Move & { readonly order: 'stage'; readonly place: number; readonly bytes: Uint8Array })
-  /** Brings the last of so many pieces. */
+  /** Carries the last of `pieces` chunks, and asks the destination to accept or reject the move. */
   | (Move &
       Shards & { readonly order: 'decide'; readonly pieces: number; readonly bytes: Uint8Array })
   | { readonly order: 'end'; readonly move: number; readonly isTaken: boolean }
-  /** For the group that has the plan: the first one, until it leaves or is lost. */
+  /** Changes the plan. Only the planner accepts it: the first group, until it leaves or is lost. */
   | { readonly order: 'plan'; readonly event: ShardsEvent }
-  /** The newest plan: kept if it is newer than what is known. */
+  /** Distributes a configuration, which the group adopts if it supersedes its own. */
   | { readonly order: 'follow'; readonly configuration: ShardConfiguration }
-  /** Where Redis clients find a server of this group (`host:port`); empty: it has no such place. */
+  /** Publishes the address (`host:port`) of a server's Redis front end. Empty withdraws it. */
   | {
       readonly order: 'announce';
       readonly server: ServerId;
@@ -54,37 +51,35 @@ export type ShardOrder =
 
 export type OrderOf<T extends ShardOrder['order']> = Extract<ShardOrder, { order: T }>;
 
-/** Those by which shards move. */
+/** The commands of a shard move. */
 export type TableOrder = OrderOf<'begin' | 'stage' | 'decide' | 'end'>;
 
-/** What becomes of an order: the same on every server. */
+/** The result of a control command, which is the same on every server. */
 export type ShardVerdict =
   | { readonly verdict: 'begun'; readonly move: number }
   | { readonly verdict: 'staged' | 'ended' }
-  /** The first decision counts, however often it is asked for. */
+  /** The destination's decision. The first one is final, and repeated requests return it again. */
   | { readonly verdict: 'taken' | 'refused' }
-  /** Pieces are missing: nothing is decided. */
+  /** Chunks are missing, so nothing was decided. */
   | { readonly verdict: 'incomplete' }
-  /** Its source has ended this move: whoever asks is late. */
+  /** The command is stale: the move has ended, or the attempt was superseded. */
   | { readonly verdict: 'over' }
-  /** Nothing was begun. */
+  /** The source rejected the move. */
   | { readonly verdict: 'notBegun'; readonly reason: string }
   | { readonly verdict: 'planned'; readonly configuration: ShardConfiguration }
-  /** All is as it was. Where another group has the plan, it is named. */
+  /** The plan is unchanged. `planner` is set if another group holds the plan. */
   | { readonly verdict: 'notPlanned'; readonly reason: string; readonly planner?: string }
-  /** What this group has, and the newest plan that it knows: perhaps one that is newer still. */
+  /** The group's status. Its plan may be newer than the one that was sent. */
   | { readonly verdict: 'followed'; readonly status: ShardStatus }
   | { readonly verdict: 'announced' }
-  /** There is no plan yet, so nobody would ask. */
+  /** There is no plan yet, so no other group needs the address. */
   | { readonly verdict: 'notAnnounced'; readonly reason: string };
 
-/** No command that is bytes may begin with this one. */
+/** The opcode of control commands. No other binary command may start with it. */
 const orderCode = 120;
 const headBytes = 1 + 4;
 
-/**
- * An order as bytes: one byte, the length of a JSON text, that text, and what is staged as it is.
- */
+/** Encodes a control command: opcode, JSON length (u32, big-endian), JSON text, raw chunk. */
 export function encodeShardOrder(order: ShardOrder): Uint8Array {
   const { bytes = none, ...head } = order as ShardOrder & { readonly bytes?: Uint8Array };
   const text = new TextEncoder().encode(JSON.stringify(head));
@@ -96,7 +91,7 @@ export function encodeShardOrder(order: ShardOrder): Uint8Array {
   return command;
 }
 
-/** The reverse of {@link encodeShardOrder}; undefined for any other command. */
+/** The inverse of {@link encodeShardOrder}. Returns undefined for any other command. */
 export function decodeShardOrder(command: Uint8Array): ShardOrder | undefined {
   if (command[0] !== orderCode) return undefined;
   const view = new DataView(command.buffer, command.byteOffset, command.length);
@@ -106,21 +101,19 @@ export function decodeShardOrder(command: Uint8Array): ShardOrder | undefined {
   return bringsBytes(head) ? { ...head, bytes: command.subarray(end) } : head;
 }
 
-/** Whether a piece of what shards hold stands behind the rest of an order. */
+/** Whether a command carries a chunk of shard data. */
 export function bringsBytes(order: ShardOrder): order is OrderOf<'stage' | 'decide'> {
   return order.order === 'stage' || order.order === 'decide';
 }
 
 const none = new Uint8Array(0);
 
-/** Bytes as base64. */
 export function textOf(bytes: Uint8Array): string {
   let text = '';
   for (const byte of bytes) text += String.fromCharCode(byte);
   return btoa(text);
 }
 
-/** The reverse of {@link textOf}. */
 export function bytesOf(text: string): Uint8Array {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }

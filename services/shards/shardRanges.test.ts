@@ -1,4 +1,4 @@
-/** Tests of dividing shards: always all of them, evenly, and with as few moves as there can be. */
+/** Tests that shard assignments are complete and even, and move as few shards as possible. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { divided, ownerOf, reassigned, type ShardRange, shardsOfEach } from './shardRanges.js';
@@ -6,11 +6,11 @@ import { divided, ownerOf, reassigned, type ShardRange, shardsOfEach } from './s
 const names = ['a', 'b', 'c', 'd', 'e'];
 const groups = fc.subarray(names);
 
-/** What a division is, shard by shard. */
+/** The owner of each shard. */
 const owners = (ranges: readonly ShardRange[], count: number) =>
   Array.from({ length: count }, (_, shard) => ownerOf(ranges, shard));
 
-/** Divisions that came about by groups that come and go, and by single shards that were moved. */
+/** Histories of membership changes and single-shard moves. */
 const histories = fc.record({
   count: fc.integer({ min: 1, max: 20 }),
   steps: fc.array(fc.record({ groups, shard: fc.nat(19), to: fc.nat(4) }), { maxLength: 8 }),
@@ -28,8 +28,8 @@ function play({ count, steps }: typeof histories extends fc.Arbitrary<infer T> ?
   return ranges;
 }
 
-describe('a division of shards', () => {
-  it('is even, whole and in order, and moves no more than it must', () => {
+describe('a shard assignment', () => {
+  it('is even, complete and sorted, and moves the fewest shards', () => {
     const check = (history: Parameters<typeof play>[0], present: readonly string[]) => {
       const { count } = history;
       const before = owners(play(history), count);
@@ -42,7 +42,7 @@ describe('a division of shards', () => {
       const counts = present.map((group) => shardsOfEach(ranges).get(group) ?? 0);
       expect(counts.reduce((sum, has) => sum + has, 0)).toBe(count);
       expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
-      // Neighbours of one group are one range.
+      // Adjacent ranges of one group are merged.
       ranges.forEach(({ group }, i) => expect(group).not.toBe(ranges[i + 1]?.group));
       const moved = after.filter((group, shard) => group !== before[shard]).length;
       expect(moved).toBe(fewestMoves(before, present, count));
@@ -50,7 +50,7 @@ describe('a division of shards', () => {
     fc.assert(fc.property(histories, groups, check), { seed: 1, numRuns: 500 });
   });
 
-  it('gives a third group of two a third of all shards, and no more', () => {
+  it('gives a third group exactly a third of the shards', () => {
     const two = divided([], ['a', 'b'], 16_384);
     const three = divided(two, ['a', 'b', 'c'], 16_384);
     expect(shardsOfEach(three).get('c')).toBe(5_461);
@@ -58,7 +58,7 @@ describe('a division of shards', () => {
   });
 });
 
-/** What must move at least: every group keeps what it has, up to what an even division allows. */
+/** The lower bound on moves: every group keeps its shards, up to its even share. */
 function fewestMoves(
   before: readonly (string | undefined)[],
   present: readonly string[],

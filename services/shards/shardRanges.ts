@@ -1,36 +1,36 @@
 /**
- * Shards divided among groups: as ranges, so that sixteen thousand shards are as short to write as
- * ten. All here is pure, and depends on nothing but what it is given: every server divides alike.
+ * Sets of shards as ranges, and their even assignment to groups. Ranges keep 16,384 shards as
+ * compact as ten. All functions are pure, so every server computes the same assignment.
  */
 
-/** Shards that follow one another. */
+/** A contiguous range of shards. Both ends are inclusive. */
 export interface Shards {
   readonly first: number;
   readonly last: number;
 }
 
-/** Shards that follow one another and belong to one group. */
+/** A contiguous range of shards that belongs to one group. */
 export interface ShardRange extends Shards {
   readonly group: string;
 }
 
-/** Whose a shard is; undefined where there is no group at all. */
+/** The group that owns a shard, or undefined if no range contains it. */
 export function ownerOf(ranges: readonly ShardRange[], shard: number): string | undefined {
   return rangeWith(ranges, shard)?.group;
 }
 
-/** The one of them that a shard is in. */
+/** The range that contains a shard. */
 export function rangeWith<T extends Shards>(ranges: readonly T[], shard: number): T | undefined {
   for (const range of ranges) if (range.first <= shard && shard <= range.last) return range;
   return undefined;
 }
 
-/** Whether a group has all of these. */
+/** Whether the group owns the whole range. */
 export function isOwnedBy(ranges: readonly ShardRange[], { first, last, group }: ShardRange) {
   return ranges.some((range) => range.group === group && isWithin({ first, last }, range));
 }
 
-/** Whether all of these are among the others. */
+/** Whether `shards` lies entirely within `outer`. */
 export function isWithin(shards: Shards, others: Shards): boolean {
   return others.first <= shards.first && shards.last <= others.last;
 }
@@ -39,7 +39,7 @@ export function overlap(one: Shards, other: Shards): boolean {
   return one.first <= other.last && other.first <= one.last;
 }
 
-/** What is left of them without some shards. */
+/** Removes a range of shards from `ranges`. */
 export function without<T extends Shards>(
   ranges: readonly T[],
   { first, last }: Shards,
@@ -55,7 +55,7 @@ export function without<T extends Shards>(
   return left;
 }
 
-/** What of them is among some shards. */
+/** Clips `ranges` to a range of shards. */
 export function within<T extends Shards>(
   ranges: readonly T[],
   { first, last }: Shards,
@@ -69,7 +69,7 @@ export function within<T extends Shards>(
     }));
 }
 
-/** How many shards each group has. */
+/** Counts the shards of each group. */
 export function shardsOfEach(ranges: readonly ShardRange[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const { group, first, last } of ranges) {
@@ -79,8 +79,8 @@ export function shardsOfEach(ranges: readonly ShardRange[]): ReadonlyMap<string,
 }
 
 /**
- * All shards divided among `groups`, so that no two differ by more than one shard, and no other
- * division as even moves fewer: whoever has most keeps most, and gives only what is too much.
+ * Assigns all shards to `groups` so that their counts differ by at most one, moving as few shards
+ * as possible. Each group keeps its shards up to its quota.
  */
 export function divided(
   ranges: readonly ShardRange[],
@@ -100,7 +100,7 @@ export function divided(
   return joined([...kept, ...given(gapsBetween(kept, count), due)]);
 }
 
-/** These shards belong to another group from now on. */
+/** Returns the assignment with `moved` given to its new group. */
 export function reassigned(
   ranges: readonly ShardRange[],
   moved: ShardRange,
@@ -108,7 +108,7 @@ export function reassigned(
   return joined([...without(ranges, moved), moved]);
 }
 
-/** How many shards each group is to have: those that have most get what does not divide. */
+/** Each group's quota of shards. The remainder goes to the groups that already own the most. */
 function dueShards(
   counts: ReadonlyMap<string, number>,
   groups: readonly string[],
@@ -121,7 +121,7 @@ function dueShards(
   return new Map(byCount.map((group, place) => [group, place < more ? least + 1 : least]));
 }
 
-/** What belongs to nobody: pairs of the first and the last shard. */
+/** The unassigned ranges, as pairs of first and last shard. */
 function gapsBetween(ranges: readonly ShardRange[], count: number): readonly [number, number][] {
   const gaps: [number, number][] = [];
   let next = 0;
@@ -133,7 +133,7 @@ function gapsBetween(ranges: readonly ShardRange[], count: number): readonly [nu
   return gaps;
 }
 
-/** The gaps go to those that are due some, in their order. */
+/** Assigns the gaps, in order, to the groups that are below their quota. */
 function given(
   gaps: readonly (readonly [number, number])[],
   due: ReadonlyMap<string, number>,
@@ -153,7 +153,7 @@ function given(
   return ranges;
 }
 
-/** In order, and neighbours as one, where they are of one group. */
+/** Sorts ranges, and merges adjacent ones of the same group. */
 export function joined<T extends Shards & { readonly group?: string }>(
   ranges: readonly T[],
 ): readonly T[] {

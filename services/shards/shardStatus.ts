@@ -1,42 +1,40 @@
-/** What a group says of its shards. */
+/** The status that a group reports about its shards. */
 import type { ServerId } from '../../machines/entry.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 import type { Shards } from './shardRanges.js';
 
-/** A move that a group has begun, and that is not ended. */
+/** A move that the source group has begun and not yet ended. */
 export interface OpenMove extends Shards {
-  /** Names it among the moves of this group: the index of the entry that began it. */
+  /** The move id: the index of its `begin` entry in the source's log. */
   readonly move: number;
-  /** When it began, by log time, ms since 1970. */
+  /** When the move began, in log time (ms since 1970). */
   readonly at: number;
   readonly to: string;
 }
 
-/** A transaction over several groups that holds shards here: whoever wants them waits for it. */
+/** A cross-group transaction that has locked shards in this group. */
 export interface HoldingTransaction {
-  /** The lowest of its groups, and its name there. */
+  /** The first participant. Together with `transaction`, it identifies the transaction. */
   readonly from: string;
   readonly transaction: number;
   readonly shards: readonly number[];
-  /** Since when, by log time, ms since 1970. */
+  /** When the locks were taken, in log time (ms since 1970). */
   readonly at: number;
-  /** The groups that take part, where that is known: in the lowest one. */
+  /** All participants. Only the first participant knows them. */
   readonly groups?: readonly string[] | undefined;
 }
 
 export interface ShardStatus {
-  /** What it has, also while that is on its way to another group. */
+  /** The shards that the group owns, including those that are migrating away. */
   readonly owned: readonly Shards[];
-  /** What is on its way from here. */
+  /** The outgoing moves in flight. */
   readonly open: readonly OpenMove[];
-  /** The newest plan that it was told. */
+  /** The newest plan that the group knows. */
   readonly plan: ShardConfiguration;
-  /** Where Redis clients find its servers (`host:port`), of those that have announced it. */
+  /** The addresses (`host:port`) of the Redis front ends that its servers have announced. */
   readonly fronts: Readonly<Record<ServerId, string>>;
-  /** The server that has announced last that it leads. */
+  /** The server that most recently announced itself as leader. */
   readonly leader?: ServerId | undefined;
-  /**
-   * Who holds shards here just now. Only the answer to the status query has it, if anybody does.
-   */
+  /** The transactions that have locks here, if any. Only set in the status query's result. */
   readonly transactions?: readonly HoldingTransaction[];
 }

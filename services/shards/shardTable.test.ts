@@ -1,6 +1,6 @@
 /**
- * Tests of moving shards: every order of events between groups whose drivers are as stale as can
- * be. Whatever was ever sent may arrive now, again, or never.
+ * Model-checks shard moves with arbitrarily stale movers: any command that was ever sent may arrive
+ * now, again or never.
  */
 import { describe, expect, it } from 'vitest';
 import {
@@ -14,7 +14,7 @@ import {
 } from './allOrders.fixture.js';
 import { firstShards, type PackedShardTable, ShardTable } from './shardTable.js';
 
-/** Explores all there is from `moves`, one after another or at once; answers what is wrong. */
+/** Explores every interleaving of the moves and writes, and reports the first violation. */
 function exploreMoves(moves: Moves, writes: number, make: typeof ShardTable = ShardTable) {
   const owners = ({ groups }: World) =>
     groups.map((group) => new TextGroup(group, '', make)).filter(({ serves }) => serves);
@@ -48,25 +48,25 @@ function* successors(world: World, moves: Moves, writes: number, make: typeof Sh
   }
 }
 
-/** Moves from group to group: `01` is one from the first to the second. */
+/** Parses a list of moves: `01` is a move from group 0 to group 1. */
 const movesOf = (text: string) =>
   text.split(' ').map(([from, to]) => [Number(from), Number(to)] as const);
 
 describe('a shard that moves between groups', () => {
   it.each([
     ['there and back', '01 10'],
-    ['from one to the next', '01 12 20'],
-    ['when two are to have it', '01 02 10'],
+    ['around three groups', '01 12 20'],
+    ['with two competing destinations', '01 02 10'],
   ])('has one owner, loses nothing, and is served again: %s', (_, moves) => {
     const { worlds, wrong } = exploreMoves(movesOf(moves), 1);
     expect(wrong).toBeUndefined();
     expect(worlds).toBeGreaterThan(100);
   });
 
-  /** What goes wrong if a table were otherwise. */
+  /** Faulty shard tables that the model checker must catch. */
   const mutants: readonly [string, typeof ShardTable, string][] = [
     [
-      'serves what it gives',
+      'serves a migrating shard',
       class extends ShardTable {
         override objectionTo(number: number) {
           const objection = super.objectionTo(number);
@@ -76,7 +76,7 @@ describe('a shard that moves between groups', () => {
       'two owners',
     ],
     [
-      'does not remember what is over',
+      'forgets the low watermark',
       class extends ShardTable {
         override pack(): PackedShardTable {
           const packed = super.pack();
@@ -86,7 +86,7 @@ describe('a shard that moves between groups', () => {
       'two owners',
     ],
     [
-      'forgets what it has decided',
+      'forgets its decisions',
       class extends ShardTable {
         override pack(): PackedShardTable {
           const packed = super.pack();
@@ -97,7 +97,7 @@ describe('a shard that moves between groups', () => {
     ],
   ];
 
-  it.each(mutants)('would not, if a group %s', (_, mutant, wrong) => {
+  it.each(mutants)('breaks if a group %s', (_, mutant, wrong) => {
     expect(exploreMoves(movesOf('01 10 01'), 1, mutant).wrong).toBe(wrong);
   });
 });

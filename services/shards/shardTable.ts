@@ -1,10 +1,10 @@
 /**
- * Which shards a group has, and which are on their way: state that is replicated beside that of the
- * state machine, and changed by the orders in the log alone.
+ * The shard table: the shards that a group owns and those that are migrating. It is replicated
+ * state, changed only by control commands from the log.
  *
- * A shard has one owner, or is on its way from one to another. Whoever gives holds it, so that
- * nobody reads or writes it, and may neither serve it again nor forget it before the taker has
- * decided. Only a taker that is lost for good, and that nobody hears any more, is not waited for.
+ * A shard has one owner, or is in flight between two groups. The source freezes a migrating shard,
+ * and may neither serve nor drop it until the destination has decided. The only exception is a
+ * destination that has been declared permanently lost.
  */
 
 import { whereabouts } from './planning/whereabouts.js';
@@ -30,15 +30,18 @@ import {
 } from './shardRanges.js';
 import type { OpenMove } from './shardStatus.js';
 
-/** What the table has done with what shards hold; the state machine does it. */
+/** The operations on shard data that a state machine provides for moves. */
 export interface ShardHolder {
-  /** Puts a piece in place that another group gave, by the entry at `index`. */
+  /** Installs a chunk from another group's `give`, as part of the entry at `index`. */
   take(piece: Uint8Array, index: number): void;
-  /** Forgets all that these shards hold. */
+  /** Deletes all data of the shards. */
   drop(shards: Shards): void;
 }
 
-/** All that a table knows, for snapshots: lists of plain values, and what is staged as it is. */
+/**
+ * The shard table in snapshots. `gone` holds the redirect hints; `anew` is the number of the last
+ * recovery that was applied.
+ */
 export interface PackedShardTable {
   readonly owned: readonly Shards[];
   readonly open: readonly OpenMove[];
@@ -49,7 +52,7 @@ export interface PackedShardTable {
   readonly anew?: number;
 }
 
-/** A group that has these shards, and has never moved any. */
+/** The table of a new group that owns these shards. */
 export function firstShards(owned: readonly Shards[]): PackedShardTable {
   return { owned, open: [], gone: [], nextMove: 0, sources: [] };
 }
@@ -58,18 +61,18 @@ export class ShardTable {
   readonly #holder: ShardHolder;
   /** The name of this group. */
   readonly #group: string;
-  /** What belongs to this group, held or not: in order, and never next to one another. */
+  /** The owned shards, including migrating ones, as sorted and coalesced ranges. */
   #owned: readonly Shards[];
-  /** Oldest first. */
+  /** The outgoing moves, oldest first. */
   #open: readonly OpenMove[];
   readonly #arrivals: ShardArrivals;
-  /** Where shards are that it does not have, as far as it knows, for whoever asks for them. */
+  /** The last known owners of the shards that this group does not own. */
   #gone: readonly ShardRange[];
-  /** Moves before this one are ended. */
+  /** The low watermark while no move is open. */
   #nextMove: number;
   #plan: ShardConfiguration;
   #isOut: boolean;
-  /** What lost groups had has begun here, as far as this configuration says. */
+  /** The configuration number of the last lost-group recovery that was applied here. */
   #anew: number;
 
   constructor(holder: ShardHolder, packed: PackedShardTable, group = '') {
@@ -85,7 +88,7 @@ export class ShardTable {
     this.#anew = packed.anew ?? 0;
   }
 
-  /** All that is known, for a table that goes on from here. */
+  /** Returns the state for a snapshot. */
   pack(): PackedShardTable {
     const [owned, gone, nextMove, plan] = [this.#owned, this.#gone, this.#nextMove, this.#plan];
     const sources = this.#arrivals.pack();
@@ -97,27 +100,27 @@ export class ShardTable {
     return this.#owned;
   }
 
-  /** The moves of this group that are under way, oldest first. */
+  /** The outgoing moves in flight, oldest first. */
   get open(): readonly OpenMove[] {
     return this.#open;
   }
 
-  /** Every move of this group before this one is over. */
+  /** Low watermark: all of this group's moves with lower ids have ended. */
   get floor(): number {
     return this.#open[0]?.move ?? this.#nextMove;
   }
 
-  /** The newest plan that this group was told. */
+  /** The newest plan that this group knows. */
   get plan(): ShardConfiguration {
     return this.#plan;
   }
 
-  /** Whether others have its shards by now: it was lost, or the planner has never heard of it. */
+  /** Whether the plan excludes this group, as lost or unknown. It then serves no shards. */
   get isOut(): boolean {
     return this.#isOut;
   }
 
-  /** Why a shard cannot be served now: it is on its way, or elsewhere; undefined if it can. */
+  /** Returns a redirect if the shard is migrating or not owned, or undefined if it is served. */
   objectionTo(shard: number): { readonly why: 'busy' | 'moved'; readonly to: string } | undefined {
     if (!this.isOut && rangeWith(this.#owned, shard) !== undefined) {
       const move = rangeWith(this.#open, shard);
@@ -127,7 +130,7 @@ export class ShardTable {
     return { why: 'moved', to: ownerOf(ranges, shard) ?? '' };
   }
 
-  /** Carries out an order, which stands at `index` in the log, `at` log time. */
+  /** Applies the move command at log index `index`, written at log time `at`. */
   carryOut(order: TableOrder, index: number, at = 0): ShardVerdict {
     switch (order.order) {
       case 'begin':
@@ -141,7 +144,7 @@ export class ShardTable {
     }
   }
 
-  /** Keeps the newest plan. */
+  /** Adopts a plan if it supersedes the current one. */
   follow(plan: ShardConfiguration): void {
     if (!replaces(plan, this.#plan)) return;
     const before = this.#plan;
@@ -154,9 +157,7 @@ export class ShardTable {
     this.#gone = whereabouts(rest, { gone: this.#gone, before, plan, group: this.#group });
   }
 
-  /**
-   * It is known who has what lost groups had: what was on its way to them is here, or elsewhere.
-   */
+  /** Applies a lost-group recovery: ends the moves to lost groups and takes the shards assigned. */
   #beginAnew({ number, ranges }: NonNullable<ShardConfiguration['anew']>): void {
     this.#anew = number;
     const own: readonly Shards[] = ranges
@@ -183,12 +184,12 @@ export class ShardTable {
       reason: `shards ${first} to ${last} ${why}`,
     });
     const busy = this.#open.find((move) => overlap(move, shards));
-    if (busy !== undefined) return not(`are on their way to ${busy.to}`);
+    if (busy !== undefined) return not(`are already moving to ${busy.to}`);
     const isOwned = this.#owned.some((own) => isWithin(shards, own));
-    if (!isOwned || this.isOut || first > last) return not('are not all of this group');
+    if (!isOwned || this.isOut || first > last) return not('are not all owned by this group');
     const { number, groups, seeking } = this.#plan;
     if (number > 0 && !Object.hasOwn(groups, to)) return not(`cannot go to ${to}: no such group`);
-    if (seeking !== undefined) return not('stay until it is known what lost groups had');
+    if (seeking !== undefined) return not('cannot move during recovery from a lost group');
     this.#open = [...this.#open, { move: index, at, to, first, last }];
     this.#nextMove = index + 1;
     return { verdict: 'begun', move: index };
@@ -197,10 +198,10 @@ export class ShardTable {
   #decide(order: OrderOf<'decide'>, index: number): ShardVerdict {
     const { number, groups, seeking } = this.#plan;
     if (isLost(this.#plan, order.from)) return { verdict: 'over' };
-    // Who leaves would have to give it away again; and what has been counted stays where it is.
+    // A leaving group would have to pass the shards on, and recovery needs ownership to be stable.
     const mayTake = number === 0 || (Object.hasOwn(groups, this.#group) && seeking === undefined);
     return this.#arrivals.decide(order, (pieces) => {
-      // It may be giving them away itself, and then has them until that is ended.
+      // This group may still own the shards, if its own move of them has not ended yet.
       if (!mayTake || this.#owned.some((own) => overlap(own, order))) return false;
       for (const piece of pieces) this.#holder.take(piece, index);
       const { first, last } = order;
@@ -212,7 +213,7 @@ export class ShardTable {
 
   #end({ move, isTaken }: OrderOf<'end'>): ShardVerdict {
     const open = this.#open.find((one) => one.move === move);
-    // What was on its way to a lost group waits until it is known who has it.
+    // A move to a lost group stays open until recovery has determined the shards' owner.
     if (open === undefined || isLost(this.#plan, open.to)) return { verdict: 'ended' };
     this.#open = this.#open.filter((one) => one !== open);
     if (!isTaken) return { verdict: 'ended' };

@@ -1,72 +1,71 @@
-/** What a state machine does so that its state can be divided among groups, as a port. */
+/** The contract that a state machine implements so that its state can be sharded across groups. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Shards } from './shardRanges.js';
 import type { ShardHolder } from './shardTable.js';
 
-/** Why a command or a query is not for this group, or not now. */
+/** A redirect: the reason why this group cannot serve a command or query now. */
 export interface ShardObjection {
-  /** *busy*: it is on its way, and can be asked for again soon. */
+  /** `busy`: the shard is migrating or locked, so retry soon. `moved`: another group owns it. */
   readonly why: 'busy' | 'moved';
   readonly shard: number;
-  /** The group that has it, or is to have it; empty where that is not known. */
+  /** The shard's current or future owner. Empty if unknown. */
   readonly to: string;
 }
 
-/** A piece of what shards hold. */
+/** A chunk of shard data. */
 export interface ShardPiece {
   readonly piece: Uint8Array;
-  /** Where the next piece begins, in whatever words; without it this is the last. */
+  /** An opaque cursor for the next chunk. Absent in the last chunk. */
   readonly next?: Uint8Array | undefined;
 }
 
 /**
- * A state machine whose state falls into numbered shards. It is deterministic as any other; what a
- * shard holds does not depend on what others hold. Whether a machine is one is what
- * `shardableContract` of `raftchart/testing` shows.
+ * A deterministic state machine whose state is divided into numbered, independent shards. Check an
+ * implementation with `shardableContract` from `raftchart/testing`.
  */
 export interface Shardable<C, R, Q = never, A = never>
   extends StateMachine<C, R, Q, A>,
     ShardHolder {
-  /** How many shards there are: they are numbered from 0. */
+  /** The number of shards, which are numbered from 0. */
   readonly shardCount: number;
-  /** The shards that a command or a query is about; of one that is about all of them, *all*. */
+  /** The shards that a command or query accesses, or `'all'`. */
   shardsOf(what: C | Q): readonly number[] | 'all';
   /**
-   * What these shards hold, piece by piece of about so many bytes, from where the piece before said
-   * that the next begins. `take` puts it in place in another group.
+   * Exports a chunk of about `bytesMax` bytes of the shards' data, starting at the cursor `from`
+   * that the previous chunk returned. The destination group installs it with `take`.
    */
   give(shards: Shards, from: Uint8Array | undefined, bytesMax: number): ShardPiece;
   /**
-   * The last of these shards up to which they hold about so many bytes, for moves that take the
-   * same time wherever there is much in few. Without it, shards are counted.
+   * Returns the last shard of the longest prefix of `shards` that holds about `bytesMax` bytes.
+   * This keeps moves equally fast when shard sizes are skewed. If absent, moves are sized by count.
    */
   fit?(shards: Shards, bytesMax: number): number;
   /**
-   * Why a transaction over several groups must not be done, as the result that its asker gets: this
-   * command, which is a part of it, cannot be run. It is asked while the shards are held, and what
-   * it says must stay true until they change. Without it, every command can be run.
+   * Checks a command's precondition in a cross-group transaction. Returning a result aborts the
+   * transaction, and the caller receives that result. It is called in the prepare phase, and its
+   * answer must stay valid until the shards change. If absent, every command is allowed.
    */
   refuses?(command: C): R | undefined;
   /**
-   * Whether a command changes nothing. Queries need not wait for a transaction that only reads
-   * their shards. Without it, any command may change something.
+   * Whether a command is read-only. Queries need not wait for a transaction that only reads their
+   * shards. If absent, every command counts as a write.
    */
   onlyReads?(command: C): boolean;
   /**
-   * Called once: `tell` is to be called with the shards that change as time passes, by no command
-   * of their own, in the call that lets it pass.
+   * Registers a listener, once. The machine must call it with the shards that change through the
+   * passage of time alone, such as by expiry, during the call that advances the time.
    */
   whenAged?(tell: (shards: Shards) => void): void;
   /**
-   * What is answered to a command or a query that is not for this group now. Without it, it throws
-   * a {@link ShardElsewhere}.
+   * Converts a redirect into the result of the rejected command or query. If absent, a {@link
+   * ShardElsewhere} is thrown.
    */
   refusal?(objection: ShardObjection): R & A;
 }
 
 /**
- * The shard that was asked for is not here: its message says `MOVED`, the shard and the group that
- * has it, or `TRYAGAIN` while it is on its way.
+ * A redirect error. Its message is `MOVED <shard> <group>` if another group owns the shard, or
+ * `TRYAGAIN <shard> <group>` while the shard is migrating or locked.
  */
 export class ShardElsewhere extends Error {
   constructor({ why, shard, to }: ShardObjection) {
@@ -75,9 +74,7 @@ export class ShardElsewhere extends Error {
   }
 }
 
-/**
- * What a {@link ShardElsewhere} says, also where only its message has come; undefined: it is none.
- */
+/** Parses a redirect from the message of a {@link ShardElsewhere}. Undefined for other errors. */
 export function objectionIn(error: unknown): ShardObjection | undefined {
   const { message = '' } = error as Partial<Error>;
   const [, word, shard, to = ''] = /^(MOVED|TRYAGAIN) (\d+) (.*)$/u.exec(message) ?? [];

@@ -1,7 +1,40 @@
 /**
- * A state machine that has some of the shards, beside other groups that have the rest: the one that
- * is sharded, with a table of what belongs to it. Orders in the log change the table; whatever is
- * for shards that it does not have, or has on their way, is refused before it does anything.
+ * Sharding: one state machine partitioned over several Raft groups, with live shard migration.
+ *
+ * The state is divided into numbered shards (`Shardable`). `sharded` wraps a group's state machine
+ * with a replicated table of the shards that the group owns. A request for any other shard is
+ * rejected with a redirect before it has any effect. Control commands (`shardOrder.ts`) share the
+ * log with the machine's own commands.
+ *
+ * A move transfers a range of shards from a source group to a destination group:
+ *
+ * 1. `begin`: the source freezes the shards. The entry's index is the move id.
+ * 2. `stage`: the source's leader sends all chunks but the last to the destination's log.
+ * 3. `decide`: with the last chunk, the destination installs or rejects the shards. This entry is
+ *    the commit point.
+ * 4. `end`: the source drops the shards, or serves them again.
+ *
+ * The plan says which group should own which shards. It lives in the log of one group, the planner,
+ * whose leader broadcasts it. Each group's leader moves away the shards assigned elsewhere.
+ *
+ * Parts:
+ * - `groupShards.ts`, `shardTable.ts`, `shardArrivals.ts`: a group's replicated metadata.
+ * - `shardPlanner.ts`, `shards.ts`, `nextConfiguration.ts`: the plan and its transitions.
+ * - `shardLeader.ts`: starts `shardMover.ts`, `rebalancer.ts` and `planBroadcaster.ts` on a leader.
+ * - `shardedSnapshot.ts`, `shardCodec.ts`: the stored formats.
+ * - `shardedClient.ts`, `moveShards.ts`, `planShards.ts`: the client side.
+ * - `../transactions/`: atomic commands over shards of several groups.
+ *
+ * Invariants:
+ * - At most one group serves a shard at any time, and a move loses no acknowledged write.
+ * - The destination's first decision is final, and late or duplicate commands have no effect. So a
+ *   new leader can resume any move from the log.
+ * - A shard is not transferred while a transaction has locked it.
+ *
+ * Limits: the shard count is fixed. A migrating shard serves neither reads nor writes, and stays
+ * frozen while its destination has no quorum. When a group is declared lost, the shards that only
+ * it had restart empty. The operator must ensure that such a group no longer serves clients,
+ * because it stops only when it learns the new plan.
  */
 import type { AppliedEntry, Restoring, StateMachine } from '../../actors/applying/stateMachine.js';
 import { ShardTransactions } from '../transactions/shardTransactions.js';
@@ -18,22 +51,22 @@ import type { ShardStatus } from './shardStatus.js';
 import type { ShardHolder } from './shardTable.js';
 
 export interface ShardedOptions<C, R> {
-  /** The name of this group, by which the others know it. */
+  /** The name by which the other groups know this group. */
   readonly group: string;
-  /** Whether it has all shards until some move: the first group does, later ones have none. */
+  /** True for the first group, which starts with all shards. Later groups start with none. */
   readonly isFirst: boolean;
   readonly neighbours: ShardNeighbours<C>;
-  /** Values of JSON. */
+  /** The encoding of control commands. Default: JSON. */
   readonly codec?: ShardCodec<C, R> | undefined;
 }
 
-/** A state machine that has some of the shards. */
+/** A state machine that owns a subset of the shards. */
 export interface ShardedStateMachine<C, R, Q = never, A = never> extends StateMachine<C, R, Q, A> {
-  /** What this server knows, from what it has applied: the same object until that changes. */
+  /** This server's local, possibly stale, status. Returns the same object until it changes. */
   shardStatus(): ShardStatus;
 }
 
-/** The part of a state machine that one group has. */
+/** Wraps a shardable state machine so that it serves only the shards that its group owns. */
 export function sharded<C, R, Q = never, A = never>(
   machine: Shardable<C, R, Q, A>,
   options: ShardedOptions<C, R>,
@@ -47,10 +80,10 @@ class Sharded<C, R, Q, A> {
   readonly #codec: ShardCodec<C, R>;
   #shards: GroupShards;
   readonly #transactions: ShardTransactions<C, R>;
-  /** Whether it has every shard, and none is on its way: nothing has to be asked then. */
+  /** Fast path: the group owns every shard and none is migrating or locked, so skip all checks. */
   #isWhole: boolean;
   #office: ShardOffice<C> | undefined;
-  /** Undefined while it is whole: nobody has to read anything else with it. */
+  /** Undefined on the fast path, where no read spans several groups. */
   #changes: ShardChanges | undefined;
 
   constructor(machine: Shardable<C, R, Q, A>, options: ShardedOptions<C, R>) {
@@ -76,7 +109,7 @@ class Sharded<C, R, Q, A> {
     machine.whenAged?.((shards) => this.#changes?.noteRange(shards));
   }
 
-  /** What the machine has besides stays as it is. */
+  /** Returns the wrapped machine. Members that sharding does not affect are passed through. */
   asMachine(): ShardedStateMachine<C, R, Q, A> {
     const machine = this.#machine;
     return {
@@ -116,7 +149,7 @@ class Sharded<C, R, Q, A> {
     const machine = this.#machine;
     const { shardCount } = machine;
     const holder: ShardHolder = {
-      // What comes back had gone before, and that was noted.
+      // No need to mark a change: a returning shard was marked when it was dropped.
       take: (piece, index) => machine.take(piece, index),
       drop: (shards) => {
         this.#changes?.noteRange(shards);
@@ -126,7 +159,7 @@ class Sharded<C, R, Q, A> {
     return new GroupShards(holder, { ...this.#options, shardCount }, packed);
   }
 
-  /** For snapshots; undefined for a group as it began. */
+  /** Returns the metadata for a snapshot, or undefined while it is in its initial state. */
   #pack(): PackedGroupShards | undefined {
     const transactions = this.#transactions.pack();
     if (this.#shards.isUntouched && transactions === undefined) return undefined;
@@ -151,7 +184,7 @@ class Sharded<C, R, Q, A> {
     return this.#codec.answer(verdict);
   }
 
-  /** `shards` are those of the command; undefined: nobody asks what has changed. */
+  /** Applies a command and marks its `shards` as changed. Undefined means no change tracking. */
   #run(command: C, entry: AppliedEntry, shards: readonly number[] | 'all' | undefined): R {
     const machine = this.#machine;
     if (shards !== undefined && !machine.onlyReads?.(command)) this.#changes?.note(shards);
@@ -176,7 +209,7 @@ class Sharded<C, R, Q, A> {
     return this.#changes?.isSame(reading) === true && !this.#objectionTo(reading.shards, true);
   }
 
-  /** Runs it, with its shards if there are others, unless it is for some that are not here now. */
+  /** Calls `run` if this group can serve the request now, and redirects it otherwise. */
   #unless<T extends R | A>(
     what: C | Q,
     isQuery: boolean,
@@ -206,7 +239,7 @@ class Sharded<C, R, Q, A> {
     return undefined;
   }
 
-  /** Why a shard is not here now. */
+  /** Returns a redirect if the shard is migrating or owned by another group. */
   #elsewhere(shard: number): ShardObjection | undefined {
     const objection = this.#shards.table.objectionTo(shard);
     return objection && { ...objection, shard };

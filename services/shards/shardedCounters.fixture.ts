@@ -1,4 +1,4 @@
-/** For tests: a state machine that falls into shards, as small as one can be: a counter in each. */
+/** A minimal shardable state machine for tests, with one counter per shard. */
 import type { Shardable } from './shardable.js';
 
 export interface Add {
@@ -8,7 +8,7 @@ export interface Add {
 
 export const counterShards = 8;
 
-/** Answers each addition with the sum, and a query with that of its shard. */
+/** An addition returns the shard's new sum, and a query its current sum. */
 export function shardedCounters(): Shardable<Add, number, { readonly shard: number }, number> {
   let sums = new Map<number, number>();
   const encode = (entries: Iterable<[number, number]>) =>
@@ -23,7 +23,7 @@ export function shardedCounters(): Shardable<Add, number, { readonly shard: numb
       return sums.get(shard)!;
     },
     query: ({ shard }) => sums.get(shard) ?? 0,
-    // A piece for each shard, so that there are several.
+    // One chunk per shard, so that moves have several chunks.
     give({ first, last }, from) {
       const shard = from?.[0] ?? first;
       const piece = encode([...sums].filter(([held]) => held === shard));

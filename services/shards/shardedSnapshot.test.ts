@@ -19,7 +19,7 @@ const table = fc.array(bytes, { maxLength: 3 }).map(
   }),
 );
 
-it('is restored however it is cut, with what is staged, or without a table', () => {
+it('restores a snapshot split at any offsets, with staged chunks or without metadata', () => {
   const run = fc.property(fc.option(table), bytes, fc.integer({ min: 1, max: 50 }), (...all) => {
     const [packed, state, chunkBytes] = all;
     const whole = Buffer.concat([...withTable(packed ?? undefined, [state])]);

@@ -1,26 +1,26 @@
 /**
- * Snapshots of a state machine that is sharded: what its group knows of shards, and behind it the
- * bytes of the machine as they are. While no shard has ever moved, and there is no plan, a snapshot
- * is that of a machine that is not sharded.
+ * The snapshot format of a sharded state machine: the group's metadata, followed by the machine's
+ * own bytes. While the metadata is in its initial state it is omitted, so the snapshot equals that
+ * of an unsharded machine.
  *
- * The table stands behind a byte that no text begins with and the word `SHARDS`, as a length (u32,
- * big-endian) and a JSON text. Bytes in it, such as what is staged, follow that text as they are.
+ * Metadata layout: 0xff (which starts no UTF-8 text), `SHARDS`, the JSON length (u32, big-endian),
+ * the JSON text, then the raw byte arrays that the JSON refers to, such as staged chunks.
  */
 import type { Restoring, StateMachine } from '../../actors/applying/stateMachine.js';
 import type { PackedGroupShards } from './groupShards.js';
 
-/** As far as snapshots go. */
+/** The part of a state machine that restores snapshots. */
 type Restorable = Pick<StateMachine<never, unknown>, 'restore' | 'beginRestore'>;
 
 const mark = Uint8Array.of(0xff, 0x53, 0x48, 0x41, 0x52, 0x44, 0x53);
 const headBytes = mark.length + 4;
 
-/** In the place of bytes: how many there are. */
+/** Stands in for a byte array in the JSON text, and gives its length. */
 interface Apart {
   readonly '@bytes': number;
 }
 
-/** A snapshot of both, whose slices are made when they are pulled. */
+/** Prepends the metadata to a machine's snapshot, whose chunks are still produced lazily. */
 export function withTable(
   table: PackedGroupShards | undefined,
   state: Iterable<Uint8Array>,
@@ -46,17 +46,17 @@ export function withTable(
   };
 }
 
-/** Restores what {@link withTable} wrote, however it is cut. */
+/** Restores the output of {@link withTable}, split into chunks at arbitrary offsets. */
 export class ShardedRestoring implements Restoring {
   readonly #finish: (table?: PackedGroupShards) => void;
   readonly #state: Restoring;
   readonly #parts = this.#readTable();
   #table: PackedGroupShards | undefined;
-  /** What is to be filled next, and how far it is; undefined: the rest is the machine's. */
+  /** The buffer being filled. Undefined once the remaining bytes belong to the machine. */
   #part = this.#parts.next().value;
   #filled = 0;
 
-  /** `finish` is given the table, if there is one, once the machine is restored. */
+  /** `finish` receives the metadata, if any, after the machine is restored. */
   constructor(machine: Restorable, finish: (table?: PackedGroupShards) => void) {
     this.#finish = finish;
     this.#state = machine.beginRestore?.() ?? restoringWhole(machine);
@@ -77,13 +77,13 @@ export class ShardedRestoring implements Restoring {
   }
 
   finish(): void {
-    // A machine without a table may have written less than the head of one.
+    // A snapshot without metadata may be shorter than the header.
     if (this.#filled > 0) this.#state.push(this.#part!.subarray(0, this.#filled));
     this.#state.finish();
     this.#finish(this.#table);
   }
 
-  /** Each part is filled before the next one is asked for. */
+  /** Yields buffers to fill. The caller fills each one before requesting the next. */
   *#readTable(): Generator<Uint8Array, undefined> {
     const head = new Uint8Array(headBytes);
     yield head;

@@ -1,8 +1,7 @@
 /**
- * The plan of a sharded cluster, also known as the shard controller: which group of servers is to
- * have which shards. Groups join and leave, and the fewest shards that balance needs change their
- * owner. Every change makes another configuration, with the next number; earlier ones can be asked
- * for.
+ * The shard controller's statechart, which holds the plan. As groups join and leave, it rebalances
+ * by reassigning the fewest shards. Each change creates the next numbered configuration, and recent
+ * ones stay available.
  */
 import { assign, not, setup } from 'xstate';
 import { nextConfiguration, type ShardsEvent } from './nextConfiguration.js';
@@ -10,16 +9,16 @@ import { type ShardConfiguration, unplanned } from './shardConfiguration.js';
 
 export interface ShardsContext {
   readonly latest: ShardConfiguration;
-  /** The ones before it, oldest first: at most {@link earlierMax}. */
+  /** Up to {@link earlierConfigurationsMax} previous configurations, oldest first. */
   readonly earlier: readonly ShardConfiguration[];
 }
 
-/** How many configurations before the latest can be asked for. */
+/** How many previous configurations are kept. */
 export const earlierMax = 100;
 
-/** What the names in the chart stand for, with so many shards. */
+/** The chart's guards and actions for `count` shards. */
 function setupFor(count: number) {
-  /** Throws where nothing comes of it: then it is refused, and all is as it was. */
+  /** Throws for an invalid event, which rejects it and leaves the state unchanged. */
   const configure = assign<ShardsContext, ShardsEvent, undefined, ShardsEvent, never>(
     ({ context: { latest, earlier }, event }) => ({
       latest: nextConfiguration(latest, event, count),
@@ -45,10 +44,10 @@ function setupFor(count: number) {
   });
 }
 
-/** So many shards: 1 to 16,384, which is what Redis has. */
+/** Creates the shard controller for `count` shards: from 1 to 16,384, the slot count of Redis. */
 export function shards(count = 16_384) {
   if (!(Number.isSafeInteger(count) && count >= 1 && count <= 16_384)) {
-    throw new RangeError(`count: ${count} is no whole number from 1 to 16384`);
+    throw new RangeError(`count: ${count} is not an integer from 1 to 16384`);
   }
   return setupFor(count).createMachine({
     id: 'shards',
@@ -66,14 +65,14 @@ export function shards(count = 16_384) {
     states: {
       /** No group has joined. */
       empty: { always: { guard: 'hasGroups', target: 'divided' } },
-      /** Every shard is to be in one group. */
+      /** Every shard is assigned to a group. */
       divided: {
         always: [
           { guard: 'isSeeking', target: 'seeking' },
           { guard: not('hasGroups'), target: 'empty' },
         ],
       },
-      /** Groups are lost, and what only they had is not known yet: no shard moves. */
+      /** Recovering from lost groups: no shard moves until the survivors have reported theirs. */
       seeking: { on: { found: { target: 'divided', actions: 'found' } } },
     },
   });

@@ -1,8 +1,8 @@
 /**
- * For tests: tries every order of events between groups that carry out transactions, and while
- * shards move. The groups are real state machines, and the drivers real charts. Whatever a driver
- * ever knew, somebody may still know, and act on it now, again, or never: so there is a crash of
- * whoever drives after every step, and any number of drivers at a time.
+ * A model checker for transactions and concurrent shard moves. Groups are real state machines and
+ * coordinators are real statecharts. Every state that a coordinator has ever reached stays active
+ * and may act now, again or never. This models a coordinator crash after every step, and any number
+ * of concurrent coordinators.
  */
 import { initialTransition, type SnapshotFrom, transition } from 'xstate';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
@@ -21,19 +21,19 @@ import type { Append } from './shardedTexts.fixture.js';
 import { type TransactionEvent, transactionMachine } from './transaction.js';
 import type { OpenTransaction, TransactionOrder, TransactionVerdict } from './transactionOrder.js';
 
-/** What happens, in any order: shards are numbered as the groups that have them at first. */
+/** The operations to interleave. Shard n starts in group n. */
 export interface Story {
-  /** By transaction the shards that it appends its number to. */
+  /** For each transaction, the shards to which it appends its number. */
   readonly transactions: readonly (readonly number[])[];
-  /** One after another, a letter is appended to each of these shards by itself. */
+  /** Shards that each receive one non-transactional write of a letter, in sequence. */
   readonly writes?: readonly number[];
-  /** A shard, and the group that it is to move to. */
+  /** Shard moves, each with its destination group. */
   readonly moves?: readonly (readonly [shard: number, to: number])[];
 }
 
 export interface Explored {
   readonly worlds: number;
-  /** What is wrong in the first world where something is. */
+  /** The first invariant violation found, if any. */
   readonly wrong?: string;
 }
 
@@ -41,13 +41,13 @@ type Answered = { readonly '@transactions': TransactionVerdict<string> };
 type Chart = Pick<SnapshotFrom<typeof transactionMachine>, 'value' | 'context'>;
 
 interface World {
-  /** Numbers of states of groups. */
+  /** The interned state of each group. */
   readonly groups: readonly number[];
-  /** By transaction its name, once it has begun, and what drivers know: numbers of charts. */
+  /** For each transaction that has begun: its id and the interned states of its coordinators. */
   readonly begun: readonly (readonly [name: number, charts: readonly number[]] | null)[];
-  /** By move its name, and what was decided. */
+  /** For each move that has begun: its id and the destination's decision. */
   readonly moving: readonly (readonly [name: number, outcome: '' | 'taken' | 'refused'] | null)[];
-  /** What had ended before something began, by its letter; and what has ended. */
+  /** Real-time order: for each operation, the operations that completed before it began. */
   readonly before: Readonly<Record<string, string>>;
   readonly ended: string;
   readonly index: number;
@@ -55,7 +55,7 @@ interface World {
 
 const letters = 'abcdef';
 
-/** Tries all there is, or answers what is wrong. */
+/** Explores every reachable state, and stops at the first violation. */
 export function explore(story: Story): Explored {
   return new Exploration(story).run();
 }
@@ -64,7 +64,7 @@ class Exploration {
   readonly #story: Story;
   readonly #groups = new Numbered();
   readonly #charts = new Numbered();
-  /** What an entry makes of a group is worked out once. */
+  /** Memoizes the effect of a command on a group state. */
   readonly #applied = new Map<string, readonly [group: number, answer: unknown]>();
   readonly #stepped = new Map<string, number>();
   readonly #texts = new Map<number, Looked>();
@@ -99,7 +99,7 @@ class Exploration {
       for (const next of this.#next(world)) this.#reach(next, at);
     }
     const isStuck = reaching(this.#comesFrom, free) < this.#worlds.length;
-    return { worlds: this.#worlds.length, ...(isStuck && { wrong: 'held for ever' }) };
+    return { worlds: this.#worlds.length, ...(isStuck && { wrong: 'a lock is never released' }) };
   }
 
   #reach(world: World, from: number): void {
@@ -161,7 +161,7 @@ class Exploration {
     }
   }
 
-  /** Somebody who drives has heard something; who knew less is still there. */
+  /** Delivers an event to a coordinator. Its previous state stays active as a stale coordinator. */
   #learn(world: World, t: number, chart: number, event: TransactionEvent): World {
     const [name, charts] = world.begun[t]!;
     const next = this.#step(chart, event);
@@ -194,7 +194,7 @@ class Exploration {
       yield { ...world, groups: this.#shardOrder(world, shard, order)[0] };
       return;
     }
-    // Whoever drives waits until no transaction holds it, or gives the move up.
+    // The mover waits until the shard is unlocked, or aborts the move.
     if (this.#look(world.groups[shard]!).held.includes(shard)) {
       const order = { order: 'end', move, isTaken: false } as const;
       yield { ...world, groups: this.#shardOrder(world, shard, order)[0] };
@@ -234,7 +234,7 @@ class Exploration {
     return this.#apply(world, group, command) as readonly [readonly number[], ShardVerdict];
   }
 
-  /** The groups after an entry in the log of one of them, and what it answers. */
+  /** Applies a command to one group. Returns the new group states and the result. */
   #apply({ groups, index }: World, group: number, command: unknown) {
     const name = `${groups[group]} ${index} ${JSON.stringify(command)}`;
     const known = this.#applied.get(name) ?? this.#applyNow(group, groups[group]!, command, index);
@@ -248,7 +248,7 @@ class Exploration {
     try {
       answer = machine.apply(command, { index, at: 0, term: 1 } as AppliedEntry);
     } catch {
-      // It is held, or not here.
+      // The shard is locked, or belongs to another group.
     }
     return [this.#groups.numberOf(textOf(machine)), answer] as const;
   }
@@ -258,7 +258,7 @@ class Exploration {
     return this.#numberOf(initialTransition(transactionMachine, input)[0]);
   }
 
-  /** Without what makes no difference any more: there would be more worlds, and nothing else. */
+  /** Interns a coordinator state. Clears irrelevant context first, to shrink the state space. */
   #numberOf({ value, context }: Chart): number {
     const isDecided = context.isDone !== undefined;
     const toHold = isDecided || context.isRefused ? [] : context.toHold;
@@ -266,7 +266,7 @@ class Exploration {
     return this.#charts.numberOf(JSON.stringify({ value, context: known }));
   }
 
-  /** Who rests wakes at some time: that is when it goes on. */
+  /** Runs one coordinator transition, skipping over backoff. */
   #step(chart: number, event: TransactionEvent): number {
     const name = `${chart} ${JSON.stringify(event)}`;
     const known = this.#stepped.get(name);

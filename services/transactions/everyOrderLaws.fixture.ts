@@ -1,7 +1,7 @@
-/** For tests: what no order of events may lead to. */
+/** The invariants that the transaction model checker verifies. */
 import type { Looked } from './groupStates.fixture.js';
 
-/** What a world has that none may have. */
+/** Returns the invariant that a state violates, if any. */
 export function wrongIn(
   { before, ended }: { readonly before: Readonly<Record<string, string>>; readonly ended: string },
   groups: readonly Looked[],
@@ -15,7 +15,7 @@ export function wrongIn(
     after.set(one, (after.get(one) ?? new Set()).add(other));
   for (const text of texts) {
     for (const [place, one] of text.split('').entries()) {
-      if (text.indexOf(one) !== place) return 'done twice';
+      if (text.indexOf(one) !== place) return 'applied twice';
       for (const other of text.slice(place + 1)) link(one, other);
     }
   }
@@ -25,7 +25,7 @@ export function wrongIn(
   if (!groups.every(({ isFree }) => isFree)) return undefined;
   for (const [t, shards] of transactions.entries()) {
     const has = shards.filter((shard) => texts[shard]!.includes(`${t}`)).length;
-    if (has > 0 && has < shards.length) return 'half done';
+    if (has > 0 && has < shards.length) return 'partially applied';
     if (has === 0 && ended.includes(`${t}`)) return 'lost';
   }
   return undefined;
@@ -46,7 +46,7 @@ function hasCycle(after: ReadonlyMap<string, ReadonlySet<string>>): boolean {
   return [...after.keys()].some(follow);
 }
 
-/** From how many worlds one of the `goals` can be reached. */
+/** Counts the states from which one of the `goals` is reachable. */
 export function reaching(
   comesFrom: readonly (readonly number[])[],
   goals: readonly number[],

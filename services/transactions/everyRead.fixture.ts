@@ -1,6 +1,6 @@
 /**
- * For tests: somebody reads shards of several groups while something happens there, in every order
- * of what is asked and of what happens. The groups are real state machines; servers may be behind.
+ * A model checker for read-only transactions: interleaves a reader's requests with other activity
+ * in every order. Groups are real state machines, and the servers that answer may be stale.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { objectionIn } from '../shards/shardable.js';
@@ -14,21 +14,21 @@ import type { TransactionOrder, TransactionVerdict } from './transactionOrder.js
 
 type Machine = ShardedStateMachine<any, any, any, any>;
 
-/** What happens in groups, one entry after another: others get their turn where it yields. */
+/** Concurrent activity in the groups. Other steps may interleave at each `yield`. */
 export type Happening = (groups: Groups) => Generator<void, void>;
 
 const groupCount = 3;
 
-/** Three groups, each of which has the shard of its number. */
+/** Three groups. Group n starts with shard n. */
 export class Groups {
   readonly #machines: Machine[] = [];
-  /** By group, the states that it has had, with the index of their last entries. */
+  /** Each group's past states, with the index of the last applied entry. */
   readonly #states: [index: number, state: string][][] = [];
   #index = 1;
-  /** What each shard holds, as whoever is served there sees it. */
+  /** The committed text of each shard, as clients observe it. */
   texts: readonly string[] = Array.from({ length: groupCount }, () => '');
 
-  /** Whether anybody looks at earlier states. */
+  /** Whether past states are recorded, for stale reads. */
   readonly #isKept: boolean;
 
   constructor(isKept: boolean) {
@@ -39,7 +39,7 @@ export class Groups {
     }
   }
 
-  /** Another server leads, whose state was restored. */
+  /** Simulates a new leader whose state was restored from a snapshot. */
   restart(group: number): void {
     this.#start(group, textOf(this.#machines[group]!));
   }
@@ -51,7 +51,7 @@ export class Groups {
     this.#states[group]!.push([this.#index, state]);
   }
 
-  /** Answers what came of an entry; undefined where the shard is not served. */
+  /** Returns the command's result, or undefined if the group does not serve the shard. */
   apply(group: number, command: unknown): any {
     const entry = { index: ++this.#index, term: 1, at: 0 } as AppliedEntry;
     try {
@@ -74,7 +74,7 @@ export class Groups {
     return this.apply(group, jsonShardCodec.order(order)) as ShardVerdict;
   }
 
-  /** What a shard holds, for another group. */
+  /** Serializes a shard for transfer to another group. */
   pieceOf(group: number, shard: number): Uint8Array {
     const machine = this.#machines[group] as unknown as {
       give(shards: object): { piece: Uint8Array };
@@ -91,19 +91,19 @@ export class Groups {
     this.texts = this.texts.with(shard, this.texts[shard] + text);
   }
 
-  /** The group that has a shard, or gives it away. */
+  /** The group that owns the shard, including while it migrates away. */
   ownerOf(shard: number): number {
     const has = ({ first, last }: { first: number; last: number }) =>
       first <= shard && shard <= last;
     return this.#machines.findIndex((machine) => machine.shardStatus().owned.some(has));
   }
 
-  /** How many states a group has had. */
+  /** The number of states that a group has gone through. */
   statesOf(group: number): number {
     return this.#states[group]!.length;
   }
 
-  /** What a server answers that is so many entries behind. */
+  /** Reads from a server that lags by `behind` entries. */
   lookAt(group: number, shard: number, behind: number): Look<string> {
     const [index, state] = this.#states[group]!.at(-1 - behind)!;
     try {
@@ -121,13 +121,13 @@ export class Groups {
 }
 
 export interface Reads {
-  /** So often it was all read at the first attempt, and so often that met changes. */
+  /** The number of runs whose first attempt succeeded (`read`) or conflicted (`changing`). */
   readonly counts: Readonly<Record<'read' | 'changing', number>>;
-  /** What somebody saw that was never there at one moment. */
+  /** Results that match no single point in time. */
   readonly wrong: readonly string[];
 }
 
-/** Tries every order. `behindMax`: by so many entries servers may be behind that are looked at. */
+/** Tries every interleaving. The servers that are read may lag by up to `behindMax` entries. */
 export function everyRead(
   shards: readonly number[],
   happenings: readonly Happening[],
@@ -139,7 +139,7 @@ export function everyRead(
     const { seen, moments } = play({ shards, happenings, behindMax, choose });
     counts[seen === 'changing' ? 'changing' : 'read']++;
     if (seen === 'changing' || moments.has(seen)) return;
-    wrong.add(`${seen}, and there was ${[...moments].join(' or ')}`);
+    wrong.add(`read ${seen}, but the states were ${[...moments].join(' or ')}`);
   });
   return { counts, wrong: [...wrong] };
 }
@@ -148,19 +148,19 @@ interface Played {
   readonly shards: readonly number[];
   readonly happenings: readonly Happening[];
   readonly behindMax: number;
-  /** Answers a number below that. */
+  /** Returns an integer in [0, count). */
   readonly choose: (count: number) => number;
 }
 
 /**
- * One run: answers what the reader saw, and what there was from its beginning to its end. A second
- * attempt would be another reader.
+ * Runs one interleaving. Returns the reader's result and all states that existed during the read.
+ * The run ends at a retry, which is equivalent to a new reader.
  */
 function play({ shards, happenings, behindMax, choose }: Played) {
   const groups = new Groups(behindMax > 0);
   const moments = new Set<string>();
   let seen: string | undefined;
-  /** What the reader asks: the first arrives first, or the last. */
+  /** The reader's pending requests, delivered in FIFO or LIFO order. */
   const asked: (() => void)[] = [];
   const isReversed = choose(2) === 1;
   const begin = () => {
@@ -205,7 +205,7 @@ function play({ shards, happenings, behindMax, choose }: Played) {
   return { seen, moments };
 }
 
-/** Calls `run` for every row of choices that it can make. */
+/** Calls `run` once for every possible sequence of choices. */
 function everyChoice(run: (choose: (count: number) => number) => void): void {
   const made: { chosen: number; readonly count: number }[] = [];
   do {

@@ -1,7 +1,4 @@
-/**
- * For tests: states of groups as texts, so that each is looked at, and goes on, as often as one
- * likes.
- */
+/** Group states serialized as strings, so that a model checker can inspect and resume them. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { PackedGroupShards } from '../shards/groupShards.js';
 import { sharded } from '../shards/sharded.js';
@@ -12,7 +9,7 @@ import { type PackedTransactions, TransactionTable } from './transactionTable.js
 
 type Group = StateMachine<any, any, any, any>;
 
-/** Values by their numbers. */
+/** Interns strings as consecutive integers. */
 export class Numbered {
   readonly #numbers = new Map<string, number>();
   readonly all: string[] = [];
@@ -25,17 +22,17 @@ export class Numbered {
   }
 }
 
-/** What there is to see of a state of a group. */
+/** The parts of a group's state that the invariants inspect. */
 export interface Looked {
   readonly texts: Readonly<Record<number, string>>;
   readonly isFree: boolean;
   readonly floor: number;
-  /** Shards that transactions hold. */
+  /** The shards that transactions have locked. */
   readonly held: readonly number[];
   readonly owned: readonly number[];
 }
 
-const neighbours = { execute: () => Promise.reject(new Error('Nobody leads here.')) };
+const neighbours = { execute: () => Promise.reject(new Error('These groups have no leader.')) };
 
 export function machineOf(group: number, state: string): Group {
   const machine = sharded(shardedTexts(), { group: `${group}`, isFirst: false, neighbours });
@@ -47,13 +44,13 @@ export function textOf(machine: Pick<Group, 'snapshot'>): string {
   return [...machine.snapshot()].map((chunk) => String.fromCharCode(...chunk)).join('');
 }
 
-/** A group that has the shard of its number. */
+/** The initial state of a group that owns one shard. */
 export function firstGroup(shard: number): string {
   const table = firstShards([{ first: shard, last: shard }]);
   return textOf({ snapshot: () => withTable(table, shardedTexts().snapshot()) });
 }
 
-/** Nobody runs anything by it. */
+/** A stub: the participant built on it is only inspected. */
 const runner = {
   ...shardedTexts(),
   group: '',
@@ -63,7 +60,7 @@ const runner = {
   run: () => '',
 };
 
-/** What a snapshot begins with that has a table. */
+/** The length of the marker that starts a snapshot with a shard table. */
 const markBytes = 7;
 
 export function looked(state: string): Looked {

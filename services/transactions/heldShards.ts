@@ -1,42 +1,42 @@
 /**
- * The shards of a group that transactions hold, and what is run once they do: nobody else is served
- * with them meanwhile.
+ * The lock table of one group: the shards that transactions have locked. It also validates and runs
+ * a transaction's commands.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { PassingMap } from '../../actors/pending/passingMap.js';
 import type { ShardObjection } from '../shards/shardable.js';
 import type { Answer, TransactionVerdict } from './transactionOrder.js';
 
-/** What the table wants of the state machine whose shards it holds. */
+/** The interface that a participant needs from its sharded state machine. */
 export interface PartRunner<C, R> {
   /** The name of this group. */
   readonly group: string;
-  /** How often this group has left and become empty; undefined: never. */
+  /** This group's incarnation: how often it has left and been emptied. Undefined means 0. */
   life(): number | undefined;
-  /** *All* where a command is about every shard. */
+  /** The shards that a command accesses, or `'all'`. */
   shardsOf(command: C): readonly number[] | 'all';
-  /** Why a shard is not to be had here now, whatever transactions hold. */
+  /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   objectionTo(shard: number): ShardObjection | undefined;
-  /** Whether a command changes nothing; without it, any may change something. */
+  /** Whether a command is read-only. If absent, every command counts as a write. */
   onlyReads?(command: C): boolean;
-  /** What is answered if a command must not be run as it is; undefined if it may. */
+  /** Checks a command's precondition. Returns the rejection result, or undefined to vote yes. */
   refuses(command: C): R | undefined;
   run(command: C, entry: AppliedEntry): R;
 }
 
-/** Why commands cannot be run now. */
+/** The reason why commands cannot run now. */
 export type Objection<R> = Extract<
   TransactionVerdict<R>,
   { readonly verdict: 'busy' | 'refused' | 'malformed' }
 >;
 
-/** Whom a shard waits for: a transaction by its lowest group and its name there. */
+/** The lock on one shard. `from` (the first participant) and `transaction` identify its owner. */
 export interface ShardHold {
   readonly from: string;
   readonly transaction: number;
-  /** Since when, by log time, ms since 1970. */
+  /** When the lock was taken, in log time (ms since 1970). */
   readonly at: number;
-  /** It will not change the shard: others can read that meanwhile. */
+  /** True for a read lock, which does not block queries. */
   readonly isRead?: boolean;
 }
 
@@ -48,18 +48,18 @@ export class HeldShards<C, R> {
     this.#runner = runner;
   }
 
-  /** By shard, for whom it is held. */
+  /** The locks, by shard. */
   get all(): ReadonlyMap<number, ShardHold> {
     return this.#held.all;
   }
 
-  /** Why these commands cannot be run now, all together. */
+  /** Returns the reason why the commands cannot all run now, or undefined if they can. */
   objectionTo(commands: readonly C[]): Objection<R> | undefined {
     for (const command of commands) {
       const shards = this.#runner.shardsOf(command);
-      // What is about all shards would have to hold them in every group.
+      // Such a command would have to lock every shard of every group.
       const isForAll = shards === 'all';
-      if (isForAll) return { verdict: 'malformed', reason: 'a command is about all shards' };
+      if (isForAll) return { verdict: 'malformed', reason: 'a command accesses all shards' };
       for (const shard of shards) {
         const held = this.#held.get(shard);
         const objection: ShardObjection | undefined =
@@ -87,7 +87,7 @@ export class HeldShards<C, R> {
     }
   }
 
-  /** Serves the shards again, once the commands are run if they are to be. */
+  /** Unlocks the commands' shards. On commit, also runs the commands and returns their results. */
   free(
     commands: readonly C[],
     isDone: boolean,

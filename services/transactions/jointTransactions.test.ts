@@ -1,4 +1,4 @@
-/** Tests of transactions that go together: each gets its own answers, and waits for nobody else. */
+/** Tests transaction batching: each member gets its own results and is not blocked by others. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
@@ -11,20 +11,20 @@ import type { Transacted } from './transact.js';
 import type { TransactionOrder, TransactionVerdict } from './transactionOrder.js';
 
 const codec = jsonShardCodec.transactions!;
-const neighbours = { execute: () => Promise.reject(new Error('Nobody leads here.')) };
+const neighbours = { execute: () => Promise.reject(new Error('These groups have no leader.')) };
 const [roundMs, timeoutMs] = [4, 1_000];
 
 let clock: ManualClock;
 let groups: Record<string, ShardedStateMachine<any, any, any, any>>;
 let orders: string[];
-/** By group, when it last began a transaction. */
+/** When each group last began a transaction. */
 let begunMs: Record<string, number>;
-/** It answers nothing. */
+/** A group that does not respond. */
 let silent: string | undefined;
 let signs: SignsOfLife<Append, string>;
 let joint: JointTransactions<Append, string>;
 
-/** Carries out an order at once. */
+/** Applies a protocol command immediately. */
 function carryOut(group: string, order: TransactionOrder<Append, string>) {
   if (order.order === 'begin') begunMs[group] = clock.monotonicMs();
   const entry = { index: orders.push(`${group} ${order.order}`), at: 0, term: 1 } as AppliedEntry;
@@ -51,7 +51,7 @@ beforeEach(() => {
   joint = new JointTransactions();
 });
 
-/** Appends a text to the same shard of two groups; answers what came of it, once it has. */
+/** Appends a text to the same shard in two groups. `now` of the result is set on completion. */
 function append(shard: number, text: string, names = ['b', 'a'], ended = () => {}) {
   const outcome: { now?: Transacted<string> } = {};
   const commands = [{ shard, text }];
@@ -73,7 +73,7 @@ const done = (before: string) => {
 const begun = () => orders.filter((order) => order === 'a begin').length;
 
 describe('many transactions over the same groups', () => {
-  it('go together once some are under way, and each has its own answers', () => {
+  it('are batched once some are in flight, and each gets its own results', () => {
     const first = Array.from({ length: 100 }, (_, shard) => append(shard, `${shard}`));
     clock.advance(10 * roundMs);
     expect(first).toEqual(first.map(() => done('')));
@@ -84,7 +84,7 @@ describe('many transactions over the same groups', () => {
     expect(begun()).toBe(7);
   });
 
-  it('go alone again where they are few', () => {
+  it('run individually again when the load drops', () => {
     for (let shard = 0; shard < 100; shard++) append(shard, 'x');
     clock.advance(10 * roundMs);
     for (let shard = 0; shard < 20; shard++) {
@@ -96,7 +96,7 @@ describe('many transactions over the same groups', () => {
     expect(few).toEqual(few.map(() => done('xx')));
   });
 
-  it('begin at one moment with those over other groups, and wait for none that hangs', () => {
+  it('start together with batches over other groups, but do not wait for a stalled one', () => {
     let ended = 0;
     const goOn = (shard: number, names: string[]) => {
       append(shard, '', names, () => {
@@ -116,7 +116,7 @@ describe('many transactions over the same groups', () => {
     expect(ended).toBeGreaterThan(100);
   });
 
-  it.each(['a', 'b'])('wait for none of them whose shard %s has in another one', (group) => {
+  it.each(['a', 'b'])('are not blocked by a member whose shard is locked in group %s', (group) => {
     const [taken, next] = group === 'a' ? ['a', 'c'] : ['b', 'c'];
     const parts = [taken, next].map((name) => ({
       group: name,

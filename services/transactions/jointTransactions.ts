@@ -1,29 +1,29 @@
 /**
- * Carries out as one what is asked for at the same time, as a log does that syncs many entries
- * together. Transactions over the same groups take as many round trips and entries together as each
- * of them does alone. So as soon as some are under way, others wait for them, and then go together.
+ * Transaction batching, similar to group commit in a log. A batch of transactions over the same
+ * groups costs as many round trips and entries as a single one. So while some are in flight, later
+ * ones queue and then run as one transaction.
  *
- * Nobody pays for the company. Where the whole is refused, or would have to wait for somebody else,
- * nothing of it is done, and each is tried by itself.
+ * A batch never waits for a lock. If it is rejected or conflicts, it aborts and each member is
+ * retried individually.
  */
 import type { Cancel } from '../../actors/time/clock.js';
 import { type Transacted, type TransactOptions, transact } from './transact.js';
 import type { Answer, Part } from './transactionOrder.js';
 
-/** What no command can refuse, and is answered briefly. */
+/** A transaction that may be batched: its commands have no preconditions and small results. */
 export interface JoiningOptions<C, R> extends Omit<TransactOptions<C, R>, 'isPatient' | 'passed'> {
-  /** Those that take part, as far as is known. */
+  /** The participants, according to the current routing information. */
   readonly groups: readonly string[];
-  /** The bytes of its commands. */
+  /** The size of the commands, in bytes. */
   readonly size: number;
-  /** Makes fewer of the commands of several, where nobody waits for their answers. */
+  /** Coalesces a batch's commands. Only for transactions whose results are not needed. */
   readonly merge?: ((commands: readonly C[]) => readonly C[]) | undefined;
 }
 
-/** Where fewer go together than this, they soon go alone again. */
+/** A queue is in batch mode while its average batch has at least this many transactions. */
 const severalMin = 4;
 
-/** Bounds of those that go together: servers apply them at a stretch. */
+/** Limits on a batch, which servers apply without yielding. */
 const lengthMax = 1_000;
 const bytesMax = 256 * 1024;
 
@@ -35,34 +35,34 @@ interface Joining<C, R> {
 
 type Together<C, R> = readonly Joining<C, R>[];
 
-/** Those over the same groups. */
+/** The transactions that have the same participants. */
 interface Row<C, R> {
   underWay: readonly Together<C, R>[];
   readonly waiting: Joining<C, R>[];
-  /** How many have gone together lately, */
+  /** Moving average of the batch length. */
   usual: number;
-  /** and how long that took last, ms. */
+  /** Duration of the last batch, in ms. */
   tookMs: number;
-  /** While it waits for other rows to begin with them. */
+  /** Set while the queue waits to start together with other queues. */
   cancelWait: Cancel | undefined;
 }
 
 export class JointTransactions<C, R> {
   readonly #aloneMax: number;
-  /** By the names of the groups, and whether they wait for answers. */
+  /** Keyed by the participants and by whether the callers need results. */
   readonly #rows = new Map<string, Row<C, R>>();
 
   /**
-   * So many over the same groups are under way at a time, each alone: that is quickest while they
-   * are few. Where several have gone together lately, there is one at a time, and the next one
-   * takes all that wait. Rows then begin at one moment, since their entries share batches in the
-   * groups that they have in common; but none waits for others longer than it took itself.
+   * Under light load, up to `unbatchedMax` transactions per queue are in flight individually, which
+   * gives the lowest latency. In batch mode one batch is in flight, and the next takes all waiting
+   * transactions. Queues in batch mode start together, so that their entries share log writes in
+   * common groups. A queue waits for the others no longer than its own last batch took.
    */
   constructor(aloneMax = 4) {
     this.#aloneMax = aloneMax;
   }
 
-  /** Carries it out as `transact` does. */
+  /** Runs a transaction like {@link transact}, possibly as part of a batch. */
   transact(options: JoiningOptions<C, R>, done: (outcome: Transacted<R>) => void): void {
     const name = [options.isDecisionEnough === true, ...options.groups.toSorted()].join();
     const row: Row<C, R> = this.#rows.get(name) ?? newRow();
@@ -108,11 +108,11 @@ function newRow<C, R>(): Row<C, R> {
   return { underWay: [], waiting: [], usual: 1, tookMs: 0, cancelWait: undefined };
 }
 
-/** Whether several of a row are under way together. */
+/** Whether a queue has a batch of at least {@link batchModeLengthMin} transactions in flight. */
 const isJoint = ({ underWay }: { readonly underWay: readonly { readonly length: number }[] }) =>
   underWay.some(({ length }) => length >= severalMin);
 
-/** How many of them are within the bounds. */
+/** Returns how many of the waiting transactions fit into one batch. */
 function fitting<C, R>(waiting: Together<C, R>): number {
   let bytes = 0;
   const end = waiting.findIndex(({ options }, at) => {
@@ -128,7 +128,7 @@ function alone<C, R>({ options, untilMs, done }: Joining<C, R>, passed?: () => v
 }
 
 function transactTogether<C, R>(together: Together<C, R>, passed: () => void): void {
-  /** By group, the commands of all; and of each where its own begin. */
+  /** The commands of the whole batch, by group. `parts` records each member's range in them. */
   const commands = new Map<string, C[]>();
   const parts = together.map(({ options }) =>
     options.parts().map(({ group, commands: own }) => {

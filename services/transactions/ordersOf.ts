@@ -1,20 +1,17 @@
-/**
- * From the chart of a transaction to orders, and from what becomes of them back to its events: pure
- * functions, so that the same steps are taken by drivers, and by tests in every order.
- */
+/** Maps coordinator states to protocol commands, and responses to events. */
 import type { SnapshotFrom } from 'xstate';
 import type { TransactionEvent, transactionMachine } from './transaction.js';
 import type { OpenTransaction, TransactionAnswer, TransactionOrder } from './transactionOrder.js';
 
-/** Orders for groups, by their names. */
+/** Protocol commands, each with its destination group. */
 export type Asked<C, R> = readonly (readonly [group: string, order: TransactionOrder<C, R>])[];
 
-/** The groups between the lowest and the highest. */
+/** The participants other than the first and the last. */
 export function between<C>({ parts }: OpenTransaction<C>): readonly string[] {
   return parts.slice(1, -1).map(({ group }) => group);
 }
 
-/** What a driver in this state asks for; `floor` is the newest that it knows. */
+/** The commands that a coordinator sends in this state. `floor` is the latest low watermark. */
 export function ordersOf<C, R>(
   { value, context }: Pick<SnapshotFrom<typeof transactionMachine>, 'value' | 'context'>,
   { transaction, life, parts }: OpenTransaction<C>,
@@ -32,7 +29,7 @@ export function ordersOf<C, R>(
     case 'deciding': {
       const { group, commands } = parts.at(-1)!;
       const isReady = !context.isRefused;
-      // Where nothing is to be run, nobody has to know what it would be.
+      // An abort needs no commands.
       return [[group, { order: 'decide', ...known, commands: isReady ? commands : [], isReady }]];
     }
     case 'ending':
@@ -44,7 +41,7 @@ export function ordersOf<C, R>(
   }
 }
 
-/** What it means to a driver that an order has come to this in a group. */
+/** Maps a participant's response to an event of the coordinator's statechart. */
 export function eventOf(group: string, answer: TransactionAnswer<unknown>): TransactionEvent {
   switch (answer.verdict) {
     case 'decided':

@@ -1,10 +1,10 @@
-/** Tests of reads over several groups, in every order of what happens there meanwhile. */
+/** Model-checks read-only transactions over every interleaving with concurrent activity. */
 import { describe, expect, it } from 'vitest';
 import { everyRead, type Groups, type Happening } from './everyRead.fixture.js';
 
-/** Appends a letter to a shard, wherever that is served. */
+/** Appends a letter to a shard in the group that owns it. */
 const write = (shard: number, text: string): Happening =>
-  // All of it is one step.
+  // The write is a single step.
   // oxlint-disable-next-line require-yield
   function* (groups) {
     if (groups.apply(groups.ownerOf(shard), { shard, text }) !== undefined) {
@@ -12,7 +12,7 @@ const write = (shard: number, text: string): Happening =>
     }
   };
 
-/** Appends a letter to each of these shards, as one transaction. */
+/** Appends a letter to each of the shards in one transaction. */
 const transaction = (shards: readonly number[], text: string): Happening =>
   function* (groups) {
     const parts = shards.map((shard) => ({ group: `${shard}`, commands: [{ shard, text }] }));
@@ -33,7 +33,7 @@ const transaction = (shards: readonly number[], text: string): Happening =>
       groups.transact(shards.at(-1)!, { order: 'decide', ...known, commands, isReady });
     yield;
     let decided = decide();
-    // The shard is on its way: it gives up.
+    // The shard is migrating: abort.
     isReady &&= decided.verdict !== 'busy';
     decided = decide();
     const isDone = decided.verdict === 'decided' && decided.isDone;
@@ -46,7 +46,7 @@ const transaction = (shards: readonly number[], text: string): Happening =>
     groups.transact(lowest, { order: 'close', transaction: name, isDone });
   };
 
-/** Moves a shard, unless a transaction holds it. */
+/** Moves a shard, unless a transaction has locked it. */
 function* move(groups: Groups, shard: number, from: number, to: number): Generator<void, void> {
   const shards = { first: shard, last: shard };
   const begun = groups.order(from, { order: 'begin', ...shards, to: `${to}` });
@@ -63,18 +63,18 @@ function* move(groups: Groups, shard: number, from: number, to: number): Generat
   groups.order(from, { order: 'end', move: name, isTaken });
 }
 
-describe('a read over several groups sees what there was at one moment', () => {
+describe('a cross-group read sees a single point in time', () => {
   const stories: readonly [string, readonly number[], readonly Happening[], number?][] = [
-    ['while others write, and servers are behind', [0, 1], [write(0, 'a'), write(1, 'b')], 2],
-    ['while a transaction goes on, and servers are behind', [0, 2], [transaction([0, 2], 't')], 2],
-    ['while a transaction over three goes on', [0, 1, 2], [transaction([0, 1, 2], 't')]],
+    ['with concurrent writes and stale servers', [0, 1], [write(0, 'a'), write(1, 'b')], 2],
+    ['with a concurrent transaction and stale servers', [0, 2], [transaction([0, 2], 't')], 2],
+    ['with a concurrent transaction over three groups', [0, 1, 2], [transaction([0, 1, 2], 't')]],
     [
-      'while a shard moves, and a transaction goes on',
+      'with a concurrent shard move and transaction',
       [0, 1],
       [transaction([0, 1], 't'), (groups) => move(groups, 1, 1, 2)],
     ],
     [
-      'while a shard moves, changes, and comes back',
+      'while a shard moves away, changes and moves back',
       [0, 1],
       [
         function* (groups) {
@@ -89,7 +89,7 @@ describe('a read over several groups sees what there was at one moment', () => {
       ],
     ],
     [
-      'while somebody writes, and a server takes over that was restored',
+      'with concurrent writes and a new leader restored from a snapshot',
       [0, 1],
       [
         function* (groups) {

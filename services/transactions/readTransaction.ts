@@ -1,58 +1,58 @@
 /**
- * Reads shards of several groups at one moment, without an entry in any log.
+ * Read-only cross-group transactions: optimistic reads with validation, without log entries.
  *
- * First everything is read, from whatever state is at hand, even an old one. Then each group is
- * asked, at a linearizable point, whether its shards still hold that. No question is asked before
- * all is read. So if every group says yes, all that was read was true at the moment between: a
- * server may have been behind then, but nothing had changed that was read. Shards that a
- * transaction holds, or that are on their way, get no yes: elsewhere it may have been done.
+ * The read phase reads every part from any replica, even a stale one. The validation phase starts
+ * after all reads have returned, and asks each group at a linearizable point whether the shards are
+ * unchanged. If all groups confirm, the values were all current at the moment between the two
+ * phases. Write-locked and migrating shards fail validation, because they may already have changed
+ * in another group.
  */
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardReading } from '../shards/shardChanges.js';
 
-/** What is read in one group. */
+/** The part of a read that one group serves. */
 export interface ReadPart<Q> {
   readonly group: string;
   readonly query: Q;
   readonly shards: readonly number[];
 }
 
-/** What a server answers from the state that it had at an index of its group's log. */
+/** A query result, with the log index of the state that it was read from. */
 export interface Seen<A> {
   readonly index: number;
   readonly answer: A;
 }
 
-/** *Elsewhere*: the shards are not there now. *Silent*: the group does not answer. */
+/** `elsewhere`: the group does not serve the shards now. `silent`: the group does not respond. */
 export type Look<A> = Seen<A> | 'elsewhere' | 'silent';
 
 export interface ReadTransactionOptions<Q, A, T> {
   readonly clock: Pick<Clock, 'schedule'>;
-  /** Which group has what, as far as is known now: shards move. */
+  /** Splits the read by group. Called for each attempt, because shards move. */
   parts(): readonly ReadPart<Q>[];
-  /** The first time any state may answer, however old; then that was too old. */
+  /** Reads one part. The first attempt may read stale state; retries need fresh state. */
   look(part: ReadPart<Q>, isFirst: boolean, seen: (look: Look<A>) => void): void;
-  /** Makes the whole of the answers to these parts. */
+  /** Combines the results of the parts. */
   join(answers: readonly A[]): T;
-  /** Undefined where the group does not answer. */
+  /** Checks that the shards are unchanged. Reports undefined if the group does not respond. */
   isSame(group: string, reading: ShardReading, heard: (is: boolean | undefined) => void): void;
 }
 
 export type ReadOutcome<T> =
-  /** *Repeated*: what was asked for later may have been read before. */
+  /** `isRepeated`: the read was retried, so reads issued later may have completed first. */
   | { readonly type: 'read'; readonly whole: T; readonly isRepeated: boolean }
-  /** It met changes each time. The way through the logs is left, where writers wait for readers. */
+  /** Every attempt failed validation. The caller can fall back to a locking transaction. */
   | { readonly type: 'changing' }
   | { readonly type: 'silent'; readonly group: string };
 
 /**
- * After the second attempt it rests, ms: 1, 2, 4, 8. Whoever reads by the logs holds up all others
- * who want to read the same, so it is better to let a few transactions pass.
+ * Backoff starts after the second attempt: 1, 2, 4, 8 ms. A locking read blocks all other locking
+ * reads of its shards, so it is better to let a few transactions finish first.
  */
 const attemptsMax = 6;
 const restMs = (attempt: number) => 2 ** (attempt - 2);
 
-/** Calls `done` once. */
+/** Runs a read-only transaction and calls `done` once. */
 export function readTransaction<Q, A, T>(
   options: ReadTransactionOptions<Q, A, T>,
   done: (outcome: ReadOutcome<T>) => void,
@@ -60,7 +60,7 @@ export function readTransaction<Q, A, T>(
   new Attempt(options, done, 1).begin();
 }
 
-/** What came of it in all groups: yes, no, or the name of one that does not answer. */
+/** A group's response in one phase: success, failure, or its name if it does not respond. */
 type Verdict = boolean | string;
 
 class Attempt<Q, A, T> {
@@ -104,7 +104,7 @@ class Attempt<Q, A, T> {
     }
   }
 
-  /** Goes on once all groups have said yes. */
+  /** Collects `count` responses. Calls `onSuccess` if all succeed; otherwise retries or fails. */
   #whenAll(count: number, goOn: () => void): (verdict: Verdict) => void {
     let open = count;
     let all: Verdict = true;
@@ -121,7 +121,7 @@ class Attempt<Q, A, T> {
     const number = this.#number;
     const next = new Attempt(this.#options, this.#done, number + 1);
     if (number === attemptsMax) this.#done({ type: 'changing' });
-    // What it saw first may only have been old.
+    // The first attempt may only have read a stale replica, so retry at once.
     else if (number === 1) next.begin();
     else this.#options.clock.schedule(restMs(number), () => next.begin());
   }

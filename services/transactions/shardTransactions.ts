@@ -1,7 +1,6 @@
 /**
- * The part that one group takes in transactions over several: beside a state machine that is
- * sharded, it carries out their orders, and says which shards they hold. The group's leader ends
- * what nobody else does.
+ * Connects two-phase commit to one group's sharded state machine: applies protocol commands,
+ * reports locks, and runs the recovery coordinator while this server leads.
  */
 import type { LeaveOffice, Office } from '../../actors/applying/office.js';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
@@ -15,19 +14,19 @@ import type { TransactionVerdict } from './transactionOrder.js';
 import { type GroupsExecute, TransactionSuccessor } from './transactionSuccessor.js';
 import { type PackedTransactions, TransactionTable } from './transactionTable.js';
 
-/** A move waits for so long for a transaction, ms. */
+/** A lock of this age, in ms, prevents a move of its shard from starting. */
 const heldMsMax = 500;
 
 export interface ShardTransactionsOptions<C, R> {
   /** The name of this group. */
   readonly group: string;
   readonly machine: Pick<Shardable<C, R>, 'shardsOf' | 'onlyReads' | 'refuses' | 'apply' | 'tick'>;
-  /** Without it there are no transactions. */
+  /** Undefined disables transactions. */
   readonly codec: TransactionCodec<C, R> | undefined;
   readonly neighbours: GroupsExecute<C>;
-  /** Why a shard is not to be had here now, whatever transactions hold. */
+  /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   readonly objectionTo: (shard: number) => ShardObjection | undefined;
-  /** How often this group has left and become empty; undefined: never. */
+  /** This group's incarnation: how often it has left and been emptied. Undefined means 0. */
   readonly life: () => number | undefined;
 }
 
@@ -42,12 +41,12 @@ export class ShardTransactions<C, R> {
     this.#table = this.#tableOf(undefined);
   }
 
-  /** The shards that are held, and for whom. */
+  /** The locks, by shard. */
   get held(): ReadonlyMap<number, ShardHold> {
     return this.#table.held;
   }
 
-  /** The transactions that hold shards here, for whoever asks whom these wait for. */
+  /** The transactions that have locks in this group, for status queries. */
   get holding(): readonly HoldingTransaction[] {
     const byName = new Map<string, HoldingTransaction & { readonly shards: number[] }>();
     for (const [shard, { from, transaction, at }] of this.#table.held) {
@@ -72,7 +71,7 @@ export class ShardTransactions<C, R> {
     return { groups: open!.parts.map(({ group }) => group) };
   }
 
-  /** Carries out an entry that is an order of a transaction; undefined for any other. */
+  /** Applies a command of the transaction protocol. Returns undefined for any other command. */
   apply(command: C, entry: AppliedEntry): R | undefined {
     const { codec, machine } = this.#options;
     const order = codec?.readOrder(command);
@@ -83,7 +82,7 @@ export class ShardTransactions<C, R> {
     return codec!.answer(verdict);
   }
 
-  /** Why a command or a query cannot be served now, if a transaction holds what it is about. */
+  /** Returns a `busy` redirect if one of the shards is locked. Read locks do not block queries. */
   objectionTo(shards: readonly number[] | 'all', isQuery = false): ShardObjection | undefined {
     const { held } = this.#table;
     if (held.size === 0) return undefined;
@@ -92,18 +91,20 @@ export class ShardTransactions<C, R> {
     return shard === undefined ? undefined : { why: 'busy', shard, to: this.#options.group };
   }
 
-  /** Groups that are lost for good: nobody can end what they have begun, or take a part there. */
+  /**
+   * Abandons the transactions begun by permanently lost groups, and stops contacting such groups.
+   */
   giveUp(isLost: (group: string) => boolean): void {
     this.#isLost = isLost;
     this.#table.giveUp(isLost);
   }
 
-  /** Whether some of these shards are held: what they hold may change, and cannot be given yet. */
+  /** Whether any of the shards is locked. A locked shard may still change, so it cannot be sent. */
   holds({ first, last }: Shards): boolean {
     return [...this.#table.held.keys()].some((shard) => first <= shard && shard <= last);
   }
 
-  /** What has been held for long waits for somebody, and cannot begin to move. */
+  /** Returns a shard of the range that has been locked for {@link lockAgeMaxMs} or more, if any. */
   objectionToMove(order: ShardOrder, { at }: AppliedEntry): ShardVerdict | undefined {
     if (order.order !== 'begin') return undefined;
     for (const [shard, hold] of this.#table.held) {
@@ -113,18 +114,18 @@ export class ShardTransactions<C, R> {
     return undefined;
   }
 
-  /** Undefined if there never was any transaction. */
+  /** Returns the state for a snapshot, or undefined if there has never been a transaction. */
   pack(): PackedTransactions<C, R> | undefined {
     return this.#table.pack();
   }
 
-  /** As `pack` has answered. */
+  /** Restores the state that {@link pack} returned. */
   restore(packed: unknown): void {
     this.#table = this.#tableOf(packed as PackedTransactions<C, R> | undefined);
     this.#successor?.look();
   }
 
-  /** This server leads: it ends what nobody else does, until it leaves. */
+  /** Starts the recovery coordinator on the leader. Returns the function that stops it. */
   lead(office: Office<C>): LeaveOffice {
     const { codec, neighbours, group } = this.#options;
     if (codec === undefined) return () => {};

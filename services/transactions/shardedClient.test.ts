@@ -1,4 +1,4 @@
-/** Tests of the client of a state machine that several groups share: a bank in two clusters. */
+/** Tests the sharded client with a bank whose accounts are spread over two clusters. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
 import { fromShardReducer } from '../shards/fromShardReducer.js';
@@ -16,7 +16,7 @@ const accounts = fromShardReducer<number, Order, number | string>({
   shardOf: ({ account }) => account,
   initial: 0,
   apply: (balance, { amount }) => ({ state: balance + amount, result: balance + amount }),
-  refuses: (balance, { amount }) => (balance + amount < 0 ? 'too little' : undefined),
+  refuses: (balance, { amount }) => (balance + amount < 0 ? 'insufficient funds' : undefined),
 });
 
 const groups: Record<string, Cluster<any, any, any, any>> = {};
@@ -39,7 +39,7 @@ afterAll(async () => {
   for (const group of Object.values(groups)) await group.stop();
 });
 
-it('keeps the sum of all accounts, wherever these move', async () => {
+it('preserves the total balance while accounts move between groups', async () => {
   const all = Array.from({ length: shardCount }, (_, account) => account);
   for (const account of all) await bank.execute({ account, amount: 100 });
   let isOver = false;
@@ -60,7 +60,7 @@ it('keeps the sum of all accounts, wherever these move', async () => {
     return balances.reduce<number>((sum, balance) => sum + Number(balance), 0);
   };
   for (const to of ['west', 'east', 'west']) {
-    // It may be held just now, and can be asked for again.
+    // The shard may be locked right now, so retry.
     while (
       !(await bank.move({ first: 2, last: 2, to }).then(
         () => true,
@@ -75,13 +75,13 @@ it('keeps the sum of all accounts, wherever these move', async () => {
   expect(transfers).toBeGreaterThan(0);
 });
 
-it('does nothing where one command refuses, and says what that has said', async () => {
+it('applies nothing if one command is rejected, and reports the rejection', async () => {
   const before = await bank.query(1);
   const transfer = bank.transaction([
     { account: 1, amount: 10 },
     { account: 6, amount: -10_000 },
   ]);
-  await expect(transfer).rejects.toMatchObject({ refusal: 'too little' });
+  await expect(transfer).rejects.toMatchObject({ refusal: 'insufficient funds' });
   expect(await bank.query(1)).toBe(before);
   expect(await bank.transaction([])).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /**
- * A client of a state machine whose shards several groups have: sends each command to the group
- * that has its shards, and runs commands of several groups as one.
+ * A client for a sharded state machine. It routes each command to the group that owns its shards,
+ * follows redirects, and coordinates cross-group transactions.
  */
 
 import { RaftError } from '../../actors/raftError.js';
@@ -14,32 +14,32 @@ import { type Transacted, type TransactOptions, transact } from './transact.js';
 import type { Answer, TransactionAnswer, TransactionOrder } from './transactionOrder.js';
 
 export interface ShardedClientOptions<C, Q = never> {
-  /** The way to each group, by its name: a cluster, a server or a client of it. */
+  /** A connection to each group, by name: a cluster, a server or a client. */
   readonly groups: Readonly<Record<string, ShardConnection<any>>>;
-  /** The state machine that they share, which says what belongs to which shard. */
+  /** The state machine, whose `shardsOf` maps commands and queries to shards. */
   readonly machine: Pick<Shardable<C, any, Q, any>, 'shardsOf'>;
-  /** As the state machine was sharded with. */
+  /** The codec that was passed to `sharded`. */
   readonly codec?: ShardCodec<C, any> | undefined;
-  /** The machine's. */
+  /** Defaults to the system clock. */
   readonly clock?: Clock | undefined;
-  /** How long to try, ms (5,000). */
+  /** How long to retry a request, in ms. Default: 5,000. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** One of its commands says that a transaction must not be done. Nothing was done. */
+/** The transaction was aborted because a command's precondition failed. Nothing was applied. */
 export class TransactionRefused extends Error {
-  /** What it answered. */
+  /** The result that the state machine's `refuses` returned. */
   readonly refusal: unknown;
 
   constructor(refusal: unknown) {
-    super(`the transaction is refused: ${JSON.stringify(refusal)}`);
+    super(`the transaction was rejected: ${JSON.stringify(refusal)}`);
     this.name = 'TransactionRefused';
     this.refusal = refusal;
   }
 }
 
 const timeoutMsDefault = 5_000;
-/** Shards that move, or are held, are asked for again after so long, ms. */
+/** Retry delay for migrating or locked shards, in ms. */
 const againMs = 5;
 
 export class ShardedClient<C, R, Q = never, A = never> {
@@ -48,7 +48,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #signs: SignsOfLife<C, R>;
-  /** By shard, the group that had it last. */
+  /** The routing table: the last known owner of each shard. */
   readonly #owners = new Map<number, string>();
 
   constructor(options: ShardedClientOptions<C, Q>) {
@@ -59,21 +59,21 @@ export class ShardedClient<C, R, Q = never, A = never> {
     this.#signs = new SignsOfLife((...asked) => this.#ask(...asked), this.#clock);
   }
 
-  /** Has the group that has its shards apply a command. */
+  /** Executes a command in the group that owns its shards. */
   execute(command: C): Promise<R> {
     return this.#sent(command, (group) => group.execute(command) as Promise<R>);
   }
 
-  /** Answers at a linearizable point. */
+  /** Runs a linearizable query. */
   query(query: Q): Promise<A> {
     return this.#sent(query, (group) => group.query(query) as Promise<A>);
   }
 
   /**
-   * Runs all commands at one moment, or none, whichever groups have their shards: each is about
-   * shards of one group, and none about all shards. Answers the result of each. Rejects with a
-   * {@link TransactionRefused}, or with a {@link RaftError}, whose `outcome` says whether it may
-   * have been done.
+   * Runs the commands atomically across groups, and returns their results in order. Each command
+   * must access shards of a single group, and none may access `'all'`. Rejects with a {@link
+   * TransactionRefused}, or with a {@link RaftError} whose `outcome` says whether the transaction
+   * may have committed.
    */
   async transaction(commands: readonly C[]): Promise<readonly R[]> {
     if (commands.length === 0) return [];
@@ -105,7 +105,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     return results;
   }
 
-  /** Moves shards, which are all in one group, to another; answers once they are there. */
+  /** Moves shards from the one group that owns them to group `to`. Resolves when they arrive. */
   async move(shards: Shards & { readonly to: string }): Promise<void> {
     if (this.#owners.size === 0) await this.#askForOwners();
     const from = this.#owners.get(shards.first) ?? shards.to;
@@ -119,7 +119,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     heard: (answer: TransactionAnswer<R>) => void,
   ): void {
     const { transactions } = this.#codec;
-    if (transactions === undefined) throw new Error('this codec knows no transactions');
+    if (transactions === undefined) throw new Error('this codec does not support transactions');
     const answered = (answer: unknown) =>
       heard(transactions.readAnswer(answer) ?? { verdict: 'unknown', reason: String(answer) });
     const failed = (error: Partial<RaftError>) => {
@@ -130,7 +130,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     this.#connectionOf(group).execute(transactions.order(order)).then(answered, failed);
   }
 
-  /** By group, which of the commands are for it, as far as is known. */
+  /** Groups the commands' indexes by the last known owner of their shards. */
   #placesOf(commands: readonly C[]): ReadonlyMap<string, readonly number[]> {
     const places = new Map<string, number[]>();
     for (const [place, command] of commands.entries()) {
@@ -140,7 +140,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     return places;
   }
 
-  /** The group that had the shards of a command last: some group, where that is not known. */
+  /** The last known owner of a request's shards, or an arbitrary group if none is known. */
   #groupOf(what: C | Q): string {
     const shards = this.#options.machine.shardsOf(what);
     const [first = 0] = shards === 'all' ? [] : shards;
@@ -149,13 +149,13 @@ export class ShardedClient<C, R, Q = never, A = never> {
 
   #connectionOf(group: string): ShardConnection<any> {
     const connection = this.#options.groups[group];
-    if (connection === undefined) throw new Error(`there is no way to group ${group}`);
+    if (connection === undefined) throw new Error(`no connection to group ${group}`);
     return connection;
   }
 
   #learn({ why, shard, to }: ShardObjection): void {
     if (why !== 'moved') return;
-    // Nobody there knows where it went: somebody else has it.
+    // The group does not know the new owner, so reload the routing table.
     if (to === '') this.#askForOwners().catch(() => {});
     else this.#owners.set(shard, to);
   }
@@ -172,7 +172,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     for (let shard = first; shard <= last; shard++) this.#owners.set(shard, group);
   }
 
-  /** Goes where it is told to, and again where shards are on their way. */
+  /** Sends a request, following redirects and retrying while its shards are busy. */
   async #sent<T>(what: C | Q, send: (group: ShardConnection<any>) => Promise<T>): Promise<T> {
     const untilMs = this.#clock.monotonicMs() + this.#timeoutMs;
     if (this.#owners.size === 0) await this.#askForOwners();

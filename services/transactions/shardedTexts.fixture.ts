@@ -1,14 +1,14 @@
-/** For tests: a state machine whose shards hold a text each, to which commands append. */
+/** A shardable test state machine with one text per shard. Commands append to a text. */
 import type { Shardable } from '../shards/shardable.js';
 
 export interface Append {
   readonly shard: number;
   readonly text: string;
-  /** Refuses where the text has this already. */
+  /** Precondition: the command is rejected if the text already contains this string. */
   readonly unless?: string;
 }
 
-/** Answers what the shard held before. */
+/** Each command returns the shard's previous text. */
 export function shardedTexts(shardCount = 3): Shardable<Append, string, { shard: number }, string> {
   let texts: Record<number, string> = {};
   const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));

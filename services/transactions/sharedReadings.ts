@@ -1,6 +1,6 @@
 /**
- * Asks groups whether shards hold what was read there: what many readers want to know within a turn
- * of the event loop is one query for each group.
+ * Batches the validation phase of read-only transactions: all validations requested within one
+ * event-loop tick become one query per group.
  */
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardReading } from '../shards/shardChanges.js';
@@ -10,7 +10,7 @@ interface Asked {
   readonly heard: (is: boolean | undefined) => void;
 }
 
-/** Answers each reading; nothing where the group does not. */
+/** Validates each of the readings. Reports undefined if the group does not respond. */
 type AskGroup = (
   group: string,
   readings: readonly ShardReading[],
@@ -20,7 +20,7 @@ type AskGroup = (
 export class SharedReadings {
   readonly #ask: AskGroup;
   readonly #clock: Pick<Clock, 'defer'>;
-  /** By group. */
+  /** The queued validations, by group. */
   #waiting = new Map<string, Asked[]>();
 
   constructor(ask: AskGroup, clock: Pick<Clock, 'defer'>) {
@@ -28,7 +28,7 @@ export class SharedReadings {
     this.#clock = clock;
   }
 
-  /** Undefined: the group does not answer. */
+  /** Reports whether the shards are unchanged, or undefined if the group does not respond. */
   isSame(group: string, reading: ShardReading, heard: Asked['heard']): void {
     const waiting = this.#waiting.get(group);
     if (waiting !== undefined) return void waiting.push({ reading, heard });

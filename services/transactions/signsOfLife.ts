@@ -1,20 +1,20 @@
 /**
- * Which groups have answered lately. A transaction holds shards until its highest group has
- * decided, and nobody can decide for a group that has lost its majority. So whoever asks for one
- * makes sure first that all groups answer: what a silent group holds up is what was on its way when
- * it fell silent, and nothing else.
+ * A liveness probe for participants. Locks are held until the last participant decides, and a group
+ * without a quorum cannot decide. So the coordinator checks that the other participants respond
+ * before it takes the first lock. An unavailable group then blocks only the transactions that were
+ * in flight when it failed.
  */
 import type { Clock } from '../../actors/time/clock.js';
 import type { AskGroup } from './transactionDriver.js';
 
-/** A group that has answered within so long is asked without further ado, ms. */
+/** A group that has responded within this time, in ms, is not probed. */
 const freshMs = 200;
 
-/** One that does not answer within so long is taken to have no majority, ms. */
+/** A group that does not respond within this time, in ms, is assumed to have no quorum. */
 const answerMs = 1_000;
 
 export class SignsOfLife<C, R> {
-  /** Asks a group, and notes that it has answered. */
+  /** Sends a command to a group, and records a response as a sign of liveness. */
   readonly ask: AskGroup<C, R>;
   readonly #clock: Clock;
   readonly #heardMs = new Map<string, number>();
@@ -29,7 +29,7 @@ export class SignsOfLife<C, R> {
       });
   }
 
-  /** Calls `done` once all have answered, or with the name of one that does not. */
+  /** Calls `done` when all groups have responded, or with the name of an unresponsive one. */
   from(groups: readonly string[], done: (silent?: string) => void): void {
     const nowMs = this.#clock.monotonicMs();
     const waiting = new Set(
@@ -45,7 +45,7 @@ export class SignsOfLife<C, R> {
     };
     const cancel = this.#clock.schedule(answerMs, () => end([...waiting][0]));
     for (const group of Array.from(waiting)) {
-      // An entry that does nothing: it takes a majority.
+      // A no-op entry, which only a quorum can commit.
       this.ask(group, { order: 'run', commands: [] }, ({ verdict }) => {
         if (verdict !== 'decided') return end(group);
         waiting.delete(group);

@@ -1,7 +1,40 @@
 /**
- * Has commands carried out in several groups as one: all of them at one moment, or none. Whoever
- * asks drives the transaction, so that the answers come straight to it; if it stops on the way, the
- * leader of the lowest group goes on.
+ * Cross-group transactions: two-phase commit with ordered locking.
+ *
+ * Each participant is a Raft group, and each protocol step is an entry in a participant's log.
+ * Participants are sorted by name. The stored name of each step is in parentheses.
+ *
+ * 1. Prepare the first participant (`begin`). It locks its shards and stores the transaction
+ *    record, which holds every participant's commands. The entry's index is the transaction id.
+ * 2. Prepare the middle participants (`hold`), one at a time. Each locks its shards and votes.
+ * 3. The last participant decides (`decide`): it validates and runs its commands in one entry,
+ *    without locking (the last-agent optimization). That entry is the commit point.
+ * 4. The middle participants commit or abort, in parallel (`end`).
+ * 5. The first participant commits or aborts, and deletes the record (`close`).
+ *
+ * A transaction with one participant is a single entry (`run`). The caller is the coordinator, so
+ * results go straight to it. If it dies or stalls, the first participant's leader takes over.
+ *
+ * Parts:
+ * - This file: retries with backoff, and the transaction's deadline.
+ * - `coordinator.ts`, `coordinatorMachine.ts`, `recoveryCoordinator.ts`: the coordinators.
+ * - `participant.ts`, `lockTable.ts`: the replicated state of a participant. `shardTransactions.ts`
+ *   connects it to a sharded state machine.
+ * - `transactionCommand.ts`, `transactionCodec.ts`: the protocol commands and their encoding.
+ * - `transactionBatcher.ts`, `livenessProbe.ts`: batching, and failing fast before locking.
+ * - `readTransaction.ts`: read-only transactions, which take no locks and write no entries.
+ *
+ * Invariants:
+ * - A shard is locked from its participant's prepare entry to its commit or abort entry.
+ * - Locks are taken in ascending group order, so there are no deadlocks.
+ * - The first decision is final, and every step after `begin` is idempotent. Any number of
+ *   coordinators may therefore run one transaction concurrently.
+ * - A participant remembers an outcome until the first participant's low watermark (`floor`) passes
+ *   the transaction, and rejects later commands for it.
+ *
+ * Limits: a lock covers a whole shard. All commands must be known in advance. As in any two-phase
+ * commit, locks stay held while a participant has no quorum, until it recovers or is declared lost.
+ * Atomicity is not guaranteed for a transaction in flight when a participant is lost.
  */
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardObjection } from '../shards/shardable.js';
@@ -16,40 +49,37 @@ import type {
 } from './transactionOrder.js';
 
 export interface TransactOptions<C, R> {
-  /**
-   * Which group has to do what, as far as is known now. It is asked again for each attempt: shards
-   * move.
-   */
+  /** Splits the transaction by group. Called for each attempt, because shards move. */
   readonly parts: () => readonly Part<C>[];
-  /** A shard is in another group than was thought. */
+  /** Called with a redirect when a shard is not in the expected group. */
   readonly moved: (objection: ShardObjection) => void;
   readonly signs: SignsOfLife<C, R>;
   readonly clock: Clock;
-  /** How long to try, ms. */
+  /** How long to retry, in ms. */
   readonly timeoutMs: number;
-  /** Answers as soon as it is decided: for whoever wants no answers but that it is done. */
+  /** Reports success at the commit point, without results, instead of waiting for all groups. */
   readonly isDecisionEnough?: boolean | undefined;
-  /** False: where others have what it needs, it is given up at once. */
+  /** If false, the transaction aborts on a conflict instead of waiting and retrying. */
   readonly isPatient?: boolean | undefined;
-  /** Called, at least once, when it is over in all groups, or has to wait for somebody. */
+  /** Called at least once: when the transaction has finished in all groups, or has to wait. */
   readonly passed?: (() => void) | undefined;
 }
 
 /**
- * What became of it. *Not done*: nothing was, and never will be. *Unknown*: all of it may be done,
- * or nothing.
+ * The outcome of a transaction. `done`: committed. `notDone`: certainly not applied. `unknown`:
+ * either applied completely or not at all.
  */
 export type Transacted<R> =
   | { readonly type: 'done'; readonly answers: Answers<R> }
-  /** One command refuses, and says this. */
+  /** Aborted because a command's precondition failed. `refusal` is that command's result. */
   | { readonly type: 'refused'; readonly refusal: R }
-  /** *Invalid*: nothing was done either, nor would be at another time. */
+  /** `invalid`: malformed, so nothing was applied and a retry cannot succeed. */
   | { readonly type: 'notDone' | 'unknown' | 'invalid'; readonly reason: string };
 
-/** Between two attempts, ms: a little longer each time, up to this. */
+/** Upper limit of the exponential backoff between attempts, in ms. */
 const restMaxMs = 32;
 
-/** Calls `done` once. */
+/** Runs a transaction as its coordinator, and calls `done` once with the outcome. */
 export function transact<C, R>(
   options: TransactOptions<C, R>,
   done: (outcome: Transacted<R>) => void,
@@ -92,12 +122,12 @@ class Attempts<C, R> {
       case 'decided':
         return this.#end({ type: 'done', answers: { [group]: answer.answers ?? [] } });
       case 'busy':
-        return this.#again(`shard ${answer.objection.shard} is held by another transaction`);
+        return this.#again(`shard ${answer.objection.shard} is locked by another transaction`);
       case 'refused':
         return this.#refuse(answer.why);
-      // What certainly has no effect can be tried again, as if it had been busy.
+      // The command certainly had no effect, so a retry is safe.
       case 'notDone':
-        return this.#again(`group ${group} does not serve: ${answer.reason}`);
+        return this.#again(`group ${group} is unavailable: ${answer.reason}`);
       case 'malformed':
         return this.#end({ type: 'invalid', reason: answer.reason });
       default: {
@@ -114,7 +144,7 @@ class Attempts<C, R> {
     this.#again(`shard ${objection.shard} has moved to ${objection.to || 'another group'}`);
   }
 
-  /** Nothing was done: it begins anew, unless that has lasted for too long. */
+  /** Retries after an attempt that had no effect, unless the deadline has passed. */
   #again(reason: string): void {
     const { clock, isPatient = true, passed } = this.#options;
     const isOver = !isPatient || clock.monotonicMs() >= this.#untilMs;
@@ -128,7 +158,7 @@ class Attempts<C, R> {
     this.#options.passed?.();
   }
 
-  /** Drives it to its end, or until there is no more time. */
+  /** Coordinates the transaction until it finishes or the deadline passes. */
   #drive(transaction: OpenTransaction<C>, floor: number): void {
     const { signs, clock, isDecisionEnough, isPatient = true, passed } = this.#options;
     let isAnswered = false;
@@ -165,11 +195,16 @@ class Attempts<C, R> {
 
   #conclude({ parts }: OpenTransaction<C>, { isDone, answers, why }: TransactionEnd<R>): void {
     if (isDone === false) {
-      return why === undefined ? this.#again('others had what it needs') : this.#refuse(why);
+      return why === undefined
+        ? this.#again('lock conflict with another transaction')
+        : this.#refuse(why);
     }
     const isWhole = parts.every(({ group }) => Object.hasOwn(answers, group));
     if (isDone === true && isWhole) return this.#end({ type: 'done', answers });
-    const reason = isDone === true ? 'it is done, and its answers are lost' : 'nobody remembers it';
+    const reason =
+      isDone === true
+        ? 'committed, but the results were lost'
+        : 'the outcome is no longer recorded';
     this.#end({ type: 'unknown', reason });
   }
 }

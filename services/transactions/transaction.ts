@@ -1,19 +1,20 @@
 /**
- * A transaction over several groups, as whoever drives it sees it: the program that asked for it,
- * or the leader of the lowest group if that program does not go on. Anybody may drive it from any
- * point, and several may at a time, since nothing here decides anything: what counts stands in the
- * logs of the groups (`transactionTable.ts`).
+ * The statechart of a two-phase-commit coordinator: prepare (`holding`), decide (`deciding`),
+ * commit or abort (`ending`, `closing`), and back off (`resting`).
+ *
+ * The chart holds no authoritative state: votes and the decision are in the participants' logs
+ * (`participant.ts`). So a coordinator can take over at any point, and several can run at once.
  */
 import { assign, setup } from 'xstate';
 
 export interface TransactionContext {
-  /** The groups between the lowest and the highest that do not hold their shards yet, in order. */
+  /** The middle participants that are not prepared yet, in locking order. */
   readonly toHold: readonly string[];
-  /** One of them cannot run its part, or somebody has waited for too long. */
+  /** A participant voted no, or the wait for a lock timed out. */
   readonly isRefused: boolean;
-  /** What the highest group has decided. */
+  /** The last participant's decision; undefined until it is known. */
   readonly isDone: boolean | undefined;
-  /** The groups between that have not ended it. */
+  /** The middle participants that have not committed or aborted yet. */
   readonly toEnd: readonly string[];
 }
 
@@ -21,18 +22,18 @@ export type TransactionEvent =
   | { readonly type: 'held' }
   | { readonly type: 'refused' }
   | { readonly type: 'decided'; readonly isDone: boolean }
-  /** This group between has run its part, or let go of its shards. */
+  /** A middle participant has committed or aborted. */
   | { readonly type: 'ended'; readonly group: string }
-  /** The lowest group has ended it, too. */
+  /** The first participant has committed or aborted. */
   | { readonly type: 'closed' }
-  /** The lowest group had ended it before, as another one says. */
+  /** A participant reports that the transaction is below the low watermark: already finished. */
   | { readonly type: 'over' }
-  /** Another transaction, or a move, has the shards. */
+  /** The shards are locked by another transaction, or migrating. */
   | { readonly type: 'busy' }
-  /** No answer came, or none that means anything. */
+  /** The response was lost or unintelligible. */
   | { readonly type: 'lost' }
   | { readonly type: 'wake' }
-  /** It has waited for others for too long. */
+  /** The wait for locks has timed out. */
   | { readonly type: 'late' };
 
 export const transactionMachine = setup({
@@ -43,7 +44,7 @@ export const transactionMachine = setup({
   },
   guards: {
     isDecided: ({ context }) => context.isDone !== undefined,
-    /** Nobody is left who has to hold, or there is no need to. */
+    /** All middle participants are prepared, or the transaction will abort anyway. */
     isReady: ({ context }) => context.isRefused || context.toHold.length === 0,
     isUndecided: ({ context }) => context.isDone === undefined,
     isEndedBetween: ({ context }) => context.toEnd.length === 0,
@@ -58,17 +59,17 @@ export const transactionMachine = setup({
       toEnd: ({ context, event }) =>
         context.toEnd.filter((group) => event.type !== 'ended' || group !== event.group),
     }),
-    /** All others have ended it; the lowest group may remember how. */
+    /** Another coordinator has finished. The first participant may still know the outcome. */
     noteOver: assign({ toEnd: [], isDone: ({ context }) => context.isDone ?? false }),
-    /** Has the next group hold its shards. */
+    /** Prepares the next middle participant. */
     hold: () => {},
-    /** Asks the highest group to decide. */
+    /** Asks the last participant for the commit decision. */
     askToDecide: () => {},
-    /** Has the groups between run their parts, or let go. */
+    /** Commits or aborts at the middle participants. */
     end: () => {},
-    /** The same in the lowest group, which then forgets the transaction. */
+    /** Commits or aborts at the first participant, which deletes the transaction record. */
     close: () => {},
-    /** Wakes after a while. */
+    /** Backs off, then sends `wake`. */
     rest: () => {},
   },
 }).createMachine({

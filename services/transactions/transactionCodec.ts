@@ -1,16 +1,16 @@
-/** How orders of transactions and their answers are written among those of a state machine. */
+/** Encodings of the two-phase-commit protocol, for JSON and for binary state machines. */
 import type { TransactionOrder, TransactionVerdict } from './transactionOrder.js';
 
 /**
- * How orders of transactions are written among the commands of a state machine, and what becomes of
- * them among its results.
+ * Embeds the two-phase-commit protocol in a state machine's command and result types. `order`
+ * encodes a protocol command and `answer` encodes its response.
  */
 export interface TransactionCodec<C, R> {
   order(order: TransactionOrder<C, R>): C;
-  /** Undefined for a command that is none. */
+  /** Decodes a protocol command. Returns undefined for any other command. */
   readOrder(command: C): TransactionOrder<C, R> | undefined;
   answer(verdict: TransactionVerdict<R>): R;
-  /** Undefined for an answer that is none. */
+  /** Decodes a protocol response. Returns undefined for any other result. */
   readAnswer(answer: unknown): TransactionVerdict<R> | undefined;
 }
 
@@ -18,7 +18,7 @@ interface Marked {
   readonly '@transactions'?: unknown;
 }
 
-/** For commands and results that are values of JSON. */
+/** The codec for JSON commands and results. */
 export const jsonTransactionCodec: TransactionCodec<unknown, unknown> = {
   order: (order) => ({ '@transactions': order }),
   readOrder: (command) =>
@@ -32,7 +32,7 @@ export const jsonTransactionCodec: TransactionCodec<unknown, unknown> = {
       | undefined,
 };
 
-/** For those that are bytes: no command of the machine may begin with `orderCode`. */
+/** The codec for binary commands and results. No other command may start with `commandOpcode`. */
 export function bytesTransactionCodec(
   orderCode: number,
   answerCode: number,
@@ -51,7 +51,7 @@ export function bytesTransactionCodec(
   };
 }
 
-/** Where bytes stand behind the text. */
+/** Stands in for a byte array in the JSON text: its range in the payload after that text. */
 interface Place {
   readonly bytes: readonly [start: number, end: number];
 }
@@ -60,7 +60,7 @@ const headBytes = 1 + 4;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** A code, the length of a JSON text (u32, big-endian), that text, and the bytes that are in it. */
+/** Layout: opcode, JSON length (u32, big-endian), JSON text, then the value's byte arrays. */
 function encodeWithBytes(code: number, value: object): Uint8Array {
   const parts: Uint8Array[] = [];
   let length = 0;
@@ -83,7 +83,7 @@ function encodeWithBytes(code: number, value: object): Uint8Array {
   return whole;
 }
 
-/** The reverse. What is in it is a copy: an entry's bytes are not held for long. */
+/** The inverse of {@link encodeWithBytes}. Copies byte arrays, so the entry is not retained. */
 function decodeWithBytes(whole: Uint8Array): unknown {
   const view = new DataView(whole.buffer, whole.byteOffset, whole.length);
   const begin = headBytes + view.getUint32(1);
@@ -94,8 +94,8 @@ function decodeWithBytes(whole: Uint8Array): unknown {
 }
 
 /**
- * A value of JSON with others in place of some objects. The engine's own way, a function that it
- * calls for each value, takes half as long again.
+ * Deep-copies a JSON value, substituting the objects for which `replace` returns a value. A
+ * `JSON.stringify` replacer or `JSON.parse` reviver is about 50 % slower.
  */
 function replaced(value: object, replace: (one: object) => object | undefined): object {
   const other = replace(value);

@@ -1,6 +1,7 @@
 /**
- * Drives one transaction: gives the groups the orders that its chart asks for, and tells the chart
- * what became of them. It may begin anywhere, stop anywhere, and be one of many.
+ * The coordinator of one transaction. It sends the commands that its statechart calls for, and
+ * feeds the responses back as events. It may start or stop at any point, and other coordinators may
+ * run the same transaction concurrently.
  */
 import { type Actor, createActor } from 'xstate';
 import type { Cancel, Clock } from '../../actors/time/clock.js';
@@ -15,47 +16,45 @@ import type {
   TransactionOrder,
 } from './transactionOrder.js';
 
-/** The way to a group: `heard` is called once, later. */
+/** Sends a protocol command to a group. Calls `onResponse` once, asynchronously. */
 export type AskGroup<C, R> = (
   group: string,
   order: TransactionOrder<C, R>,
   heard: (answer: TransactionAnswer<R>) => void,
 ) => void;
 
-/** How a transaction came out, as far as this driver has heard. */
+/** The outcome of a transaction, as far as this coordinator has observed it. */
 export interface TransactionEnd<R> {
-  /** Undefined: it is over, and how is forgotten. */
+  /** Undefined if the transaction has finished and its outcome is no longer recorded. */
   readonly isDone: boolean | undefined;
   readonly answers: Answers<R>;
-  /** Why it is not done, if this driver knows. */
+  /** The reason for an abort, if known. */
   readonly why: Refusal<R> | undefined;
 }
 
 export interface TransactionDriverOptions<C, R> {
   readonly transaction: OpenTransaction<C>;
-  /** The newest floor of the lowest group that is known. */
+  /** Returns the latest known low watermark of the first participant. */
   readonly floor: () => number;
   readonly ask: AskGroup<C, R>;
   readonly clock: Clock;
-  /** Whether somebody else has asked for it, who may come for the answers. */
+  /** True for a recovery coordinator, which stores the results for the original one to fetch. */
   readonly isForAnother: boolean;
-  /** Whoever waits so long for others lets go of what is held, ms (2,000). */
+  /** An undecided transaction that is still blocked after this time aborts, in ms (2,000). */
   readonly patienceMs?: number | undefined;
-  /** Called when it has to wait for somebody. */
+  /** Called before each backoff. */
   readonly waits?: (() => void) | undefined;
-  /** Called once it is decided that it is done, if it is. */
+  /** Called when the commit decision becomes known. Not called for an abort. */
   readonly decided?: () => void;
-  /** Called at the end. */
+  /** Called when the transaction has finished in all participants. */
   readonly ended: (end: TransactionEnd<R>) => void;
 }
 
-/**
- * What is busy, or did not answer, is asked again after so long, and twice as long each time, ms.
- */
+/** Exponential backoff after a busy or missing response, in ms. */
 const restMinMs = 1;
 const restMaxMs = 64;
 
-/** What the chart has its driver do. */
+/** The effects that the statechart's actions invoke. */
 interface Driving {
   ask(): void;
   rest(): void;
@@ -64,7 +63,7 @@ interface Driving {
 const ask = ({ self }: { readonly self: object }) => (ownerOf(self) as Driving).ask();
 const rest = ({ self }: { readonly self: object }) => (ownerOf(self) as Driving).rest();
 
-/** One for all drivers: to provide a chart with actions takes longer than to drive it. */
+/** Shared by all coordinators, because `provide` costs more than running a transaction. */
 const machine = transactionMachine.provide({
   actions: { hold: ask, askToDecide: ask, end: ask, close: ask, rest },
 });
@@ -76,7 +75,7 @@ export class TransactionDriver<C, R> {
   #answers: Answers<R> = {};
   #why: Refusal<R> | undefined;
   #isDone: boolean | undefined;
-  /** Answers to earlier questions come too late. */
+  /** Numbers the rounds of requests, so that responses to earlier rounds can be ignored. */
   #question = 0;
   #rests = 0;
   #cancel: Cancel | undefined;
@@ -95,14 +94,14 @@ export class TransactionDriver<C, R> {
     this.#actor.start();
   }
 
-  /** Whoever drives is no more: another one goes on. */
+  /** Stops this coordinator. If the transaction is unfinished, another one takes over. */
   stop(): void {
     this.#isStopped = true;
     this.#cancel?.();
     this.#actor.stop();
   }
 
-  /** Nothing is sent while an entry is applied, or the chart takes a step. */
+  /** Defers `run`, so that nothing is sent while an entry is applied or the chart is in a step. */
   #soon(run: () => void): void {
     const question = ++this.#question;
     this.#options.clock.defer(() => {
@@ -125,7 +124,7 @@ export class TransactionDriver<C, R> {
     if (this.#isStopped) return;
     this.#note(group, answer);
     const event = eventOf(group, answer);
-    // That a group has ended its part is true whenever it is heard.
+    // A participant's commit or abort is final, so even a late response counts.
     if (question === this.#question || event.type === 'ended') this.#send(event);
   }
 

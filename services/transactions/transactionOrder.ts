@@ -1,81 +1,82 @@
 /**
- * Orders by which a transaction over several groups is carried out. They stand in the logs of these
- * groups, among the commands of the state machine that is sharded.
- *
- * The groups take part in a row, in the order of their names. The lowest one *begins*: it holds its
- * shards, and remembers everybody's part; the index of that entry names the transaction from then
- * on. Those between *hold* theirs, one after another. The highest one *decides*, and what it says
- * first counts. Then the others *end*: each runs its part or not, and serves its shards again.
+ * The commands and responses of two-phase commit; `transact.ts` describes the protocol. Commands
+ * are stored in the participants' logs and records in their snapshots, so field names and values
+ * are part of the stored format.
  */
 import type { ShardObjection } from '../shards/shardable.js';
 
-/** What one group has to do in a transaction. */
+/** One participant's share of a transaction. */
 export interface Part<C> {
   readonly group: string;
   readonly commands: readonly C[];
 }
 
-/** A transaction that its lowest group has begun, and not ended. */
+/** The transaction record, which the first participant keeps until the transaction finishes. */
 export interface OpenTransaction<C> {
-  /** Index in the log of the lowest group at which it began: its name there. */
+  /** The transaction id: the index of its `begin` entry in the first participant's log. */
   readonly transaction: number;
-  /** How often the lowest group had left and become empty; missing: 0. */
+  /** The first participant's incarnation: how often it has left and been emptied. Default: 0. */
   readonly life?: number | undefined;
-  /** When it began, by log time, ms since 1970. */
+  /** When the transaction began, in log time (ms since 1970). */
   readonly at?: number | undefined;
-  /** In ascending order of groups, two at least. */
+  /** At least two parts, in ascending order of group name. */
   readonly parts: readonly Part<C>[];
 }
 
-/** A transaction as the other groups know it. */
+/** Identifies a transaction to the middle and last participants. */
 interface Known {
-  /** The lowest group. */
+  /** The first participant. */
   readonly from: string;
   readonly transaction: number;
   readonly life?: number | undefined;
-  /** All transactions of that group before this one are ended. */
+  /** Low watermark: all of the first participant's transactions with lower ids have finished. */
   readonly floor: number;
 }
 
+/**
+ * A protocol command. `begin` and `hold` prepare the first and a middle participant, and `decide`
+ * requests the commit decision from the last. `isDone` is true to commit and false to abort.
+ */
 export type TransactionOrder<C, R> =
-  /** All of it, where there is but one group: nothing has to be held. */
+  /** One-phase commit for a transaction with a single participant. Takes no locks. */
   | { readonly order: 'run'; readonly commands: readonly C[] }
   | { readonly order: 'begin'; readonly parts: readonly Part<C>[] }
   | (Known & { readonly order: 'hold'; readonly commands: readonly C[] })
   | (Known & {
       readonly order: 'decide';
       readonly commands: readonly C[];
-      /** Whether all others hold their shards, and may run their parts. */
+      /** Whether all other participants are prepared. If false, the decision is to abort. */
       readonly isReady: boolean;
     })
-  /** To those between. */
+  /** Commits or aborts at a middle participant. */
   | (Known & { readonly order: 'end'; readonly isDone: boolean })
-  /** To the lowest group, once all others have ended it. */
+  /** Commits or aborts at the first participant, after all others, and deletes the record. */
   | {
       readonly order: 'close';
       readonly transaction: number;
       readonly isDone: boolean;
       /**
-       * What the other groups answered, for whoever asked and is late; undefined if that drives.
+       * The other participants' results. Set by a recovery coordinator, so that the original
+       * coordinator can still fetch them.
        */
       readonly answers?: Answers<R> | undefined;
     };
 
-/** What whoever asks hears: that, or that there is no answer. *Not done*: it has no effect. */
+/** A participant's response, or a delivery failure. `notDone`: the command had no effect. */
 export type TransactionAnswer<R> =
   | TransactionVerdict<R>
   | { readonly verdict: 'notDone' | 'unknown'; readonly reason: string };
 
-/** What came of one command: its result, or what it threw. */
+/** The result of one command, or the message of the error that it threw. */
 export type Answer<R> = { readonly result: R } | { readonly error: string };
 
-/** What came of each command, by groups. */
+/** The results of a transaction's commands, by group. */
 export type Answers<R> = Readonly<Record<string, readonly Answer<R>[]>>;
 
-/** Why a part cannot be run: it is for shards that are not here, or one of its commands refuses. */
+/** The reason for a no vote: a redirect for a shard that has moved, or a failed precondition. */
 export type Refusal<R> = { readonly objection: ShardObjection } | { readonly refusal: R };
 
-/** What becomes of an order: the same on every server. */
+/** The deterministic result of applying a protocol command. `begun` and `held` are yes votes. */
 export type TransactionVerdict<R> =
   | {
       readonly verdict: 'begun';
@@ -84,10 +85,10 @@ export type TransactionVerdict<R> =
       readonly floor: number;
     }
   | { readonly verdict: 'held' }
-  /** Nothing was done: shards are held by another transaction, or on their way. */
+  /** No effect: the shards are locked by another transaction, or migrating. */
   | { readonly verdict: 'busy'; readonly objection: ShardObjection }
   | { readonly verdict: 'refused'; readonly why: Refusal<R> }
-  /** The first decision counts, however often it is asked for. */
+  /** The commit decision. The first one is final, and repeated requests return it again. */
   | {
       readonly verdict: 'decided';
       readonly isDone: boolean;
@@ -95,13 +96,13 @@ export type TransactionVerdict<R> =
       readonly why?: Refusal<R> | undefined;
     }
   | { readonly verdict: 'ended'; readonly answers?: readonly Answer<R>[] | undefined }
-  /** `isDone` and `answers` are those of all groups, as far as the lowest remembers them. */
+  /** The outcome and all participants' results, if the first participant still has them. */
   | {
       readonly verdict: 'closed';
       readonly isDone?: boolean | undefined;
       readonly answers?: Answers<R> | undefined;
     }
-  /** Its lowest group has ended this transaction: whoever asks is late. */
+  /** The transaction is below the low watermark, so the command is stale. */
   | { readonly verdict: 'over' }
-  /** The order is none that a group could carry out. */
+  /** The command is invalid. */
   | { readonly verdict: 'malformed'; readonly reason: string };

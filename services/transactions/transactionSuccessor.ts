@@ -1,6 +1,6 @@
 /**
- * Ends the transactions that this group has begun and nobody else ends: whoever asked for one
- * drives it, and may be dead, slow or cut off. It is at work for as long as this server leads.
+ * The recovery coordinator. It runs on the leader of the first participant, and finishes the
+ * transactions whose original coordinator is dead, slow or partitioned away.
  */
 import type { Office } from '../../actors/applying/office.js';
 import { Numbered } from '../../actors/pending/numbered.js';
@@ -10,7 +10,7 @@ import { TransactionDriver } from './transactionDriver.js';
 import type { OpenTransaction, TransactionAnswer, TransactionOrder } from './transactionOrder.js';
 import type { TransactionTable } from './transactionTable.js';
 
-/** The way to the other groups. */
+/** Executes commands in other groups. */
 export interface GroupsExecute<C> {
   execute(group: string, command: C): Promise<unknown>;
 }
@@ -21,21 +21,21 @@ export interface TransactionSuccessorOptions<C, R> {
   readonly group: string;
   readonly codec: TransactionCodec<C, R>;
   readonly neighbours: GroupsExecute<C>;
-  /** The one in force: a snapshot brings another. */
+  /** Returns the current participant state, which restoring a snapshot replaces. */
   readonly table: () => TransactionTable<C, R>;
-  /** Whether a group is lost for good. */
+  /** Whether a group has been declared permanently lost. */
   readonly isLost: (group: string) => boolean;
 }
 
 /**
- * Whoever asked has so long to end a transaction before this leader does, ms; or a few times as
- * long as it has taken lately, on a machine that is busy: two who drive would make it busier.
+ * Recovery starts after a multiple of the recent average transaction duration, clamped to this
+ * range, in ms. The delay adapts because a second coordinator adds load to a busy machine.
  */
 const patienceMinMs = 200;
 const patienceMaxMs = 2_000;
 const patienceTimes = 4;
 
-/** What is under way, and how to stop waiting for it, or driving it. */
+/** An open transaction. `stop` cancels its takeover timer, or stops its coordinator. */
 interface Awaited {
   readonly name: number;
   readonly sinceMs: number;
@@ -43,7 +43,7 @@ interface Awaited {
   isDriven: boolean;
 }
 
-/** What a lost group would answer if it had done nothing. */
+/** Responses substituted for a lost group, as if it had applied nothing. */
 const answerOfLost: Readonly<Record<'hold' | 'decide' | 'end', TransactionAnswer<never>>> = {
   hold: { verdict: 'refused', why: { objection: { why: 'moved', shard: -1, to: '' } } },
   decide: { verdict: 'decided', isDone: false },
@@ -52,18 +52,18 @@ const answerOfLost: Readonly<Record<'hold' | 'decide' | 'end', TransactionAnswer
 
 export class TransactionSuccessor<C, R> {
   readonly #options: TransactionSuccessorOptions<C, R>;
-  /** By their names, open transactions. */
+  /** The open transactions, by id. */
   readonly #open = new Numbered<Awaited>();
-  /** How long transactions take lately that others end, ms. */
+  /** Moving average of the duration of transactions that needed no recovery, in ms. */
   #usualMs = 0;
 
   constructor(options: TransactionSuccessorOptions<C, R>) {
     this.#options = options;
-    // What it finds may have been driven by the leader before: nobody waits for that one.
+    // The previous leader may have been coordinating the open transactions: take over at once.
     this.look(0);
   }
 
-  /** An order was carried out here, or a state restored: transactions may have begun, or ended. */
+  /** Updates the watched transactions. Call after applying a protocol command or a snapshot. */
   look(patienceMs?: number): void {
     const { open } = this.#options.table();
     const names = new Set(open.map(({ transaction }) => transaction));
@@ -79,7 +79,7 @@ export class TransactionSuccessor<C, R> {
       if (this.#open.get(one.transaction) === undefined) this.#await(one, patienceMs);
   }
 
-  /** This server leads no more. */
+  /** Stops all recovery, when this server steps down. */
   leave(): void {
     for (const { stop } of this.#open.takeAll()) stop();
   }
@@ -117,9 +117,9 @@ export class TransactionSuccessor<C, R> {
       return office.clock.defer(() => heard(answerOfLost[order.order as 'hold']));
     }
     const command = codec.order(order);
-    const lost = () => heard({ verdict: 'unknown', reason: 'no answer has come' });
+    const lost = () => heard({ verdict: 'unknown', reason: 'no response' });
     if (group === this.#options.group) {
-      // Whether it is closed is seen in the table: what came of it is for whoever asked.
+      // The participant state records the outcome; only the original coordinator needs results.
       office.propose(command, (isApplied) => (isApplied ? heard({ verdict: 'closed' }) : lost()));
     } else {
       const answered = (answer: unknown) => {

@@ -1,4 +1,4 @@
-/** Tests of what a group answers to orders of transactions that make no sense, or come too late. */
+/** Tests how a participant handles malformed and stale protocol commands. */
 import { expect, it } from 'vitest';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { type Append, shardedTexts } from './shardedTexts.fixture.js';
@@ -24,7 +24,7 @@ function tableOf(group: string) {
 const commands = [{ shard: 0, text: 'x' }];
 const parts = ['a', 'b', 'c'].map((group) => ({ group, commands }));
 
-it('a group begins only what it is the lowest of, in order, and about some shards', () => {
+it('rejects a begin that is misaddressed, unsorted, for one group or for all shards', () => {
   const { table, give } = tableOf('b');
   const verdict = 'malformed';
   expect(give({ order: 'begin', parts })).toMatchObject({ verdict });
@@ -36,7 +36,7 @@ it('a group begins only what it is the lowest of, in order, and about some shard
   expect(table.pack()).toBeUndefined();
 });
 
-it('a group lets go of what a lost one has held', () => {
+it('releases the locks of transactions that a lost group began', () => {
   const { table, give } = tableOf('b');
   const known = { from: 'a', transaction: 7, floor: 7, commands };
   expect(give({ order: 'hold', ...known })).toEqual({ verdict: 'held' });
@@ -45,7 +45,7 @@ it('a group lets go of what a lost one has held', () => {
   expect(table.held.size).toBe(0);
 });
 
-it('a group that comes back empty under its name begins anew', () => {
+it('accepts a new incarnation of a group and rejects the old one', () => {
   const { give } = tableOf('b');
   const hold = { order: 'hold', from: 'a', commands } as const;
   expect(give({ ...hold, transaction: 70, floor: 70 })).toEqual({ verdict: 'held' });

@@ -1,11 +1,10 @@
 /**
- * What a group knows of transactions over several groups: state that is replicated beside that of
- * the state machine, and changed by the orders in the log alone.
+ * The replicated state of a two-phase-commit participant: transaction records, votes, outcomes and
+ * locks. Only protocol commands from the log and the loss of a group change it.
  *
- * Shards that a transaction holds are *busy* to everybody else, so nobody sees a part of it before
- * all of it is decided. All groups hold in the same order, hence nobody waits in a circle. What was
- * decided, and that a part has been run, is remembered until the lowest group says that it has
- * ended the transaction: so an order may come late, and twice, from as many drivers as there are.
+ * Locked shards are busy to other requests, so no client sees part of a transaction. An outcome is
+ * kept until the first participant's low watermark passes it, which makes late and duplicate
+ * commands harmless.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { Numbered } from '../../actors/pending/numbered.js';
@@ -24,7 +23,10 @@ type OrderOf<C, R, T extends TransactionOrder<C, R>['order']> = Extract<
   { order: T }
 >;
 
-/** What one of the other groups knows of a transaction. */
+/**
+ * A transaction at a middle or last participant: prepared (`held`), committed (`done`) or aborted
+ * (`undone`).
+ */
 type Known<C, R> =
   | { readonly state: 'held'; readonly commands: readonly C[]; readonly at: number }
   | {
@@ -33,23 +35,23 @@ type Known<C, R> =
       readonly why?: Refusal<R> | undefined;
     };
 
-/** The transactions of one lowest group that this group has a part in. */
+/** The transactions that this group takes part in and that share one first participant. */
 interface Source<C, R> {
-  /** How often it had become empty: a later one may be another group under its name. */
+  /** That group's incarnation. A later incarnation may be a new group with the same name. */
   readonly life: number;
-  /** Those before this one are ended. */
+  /** Low watermark: transactions with lower ids have finished. */
   floor: number;
   known: Map<number, Known<C, R>>;
 }
 
-/** How a transaction ended that whoever asked for it did not end itself. */
+/** The outcome of a transaction that a recovery coordinator finished. */
 interface Closed<R> {
   readonly transaction: number;
   readonly isDone: boolean;
   readonly answers: Answers<R>;
 }
 
-/** All that a table knows, for snapshots. */
+/** The participant's state in snapshots. */
 export interface PackedTransactions<C, R> {
   readonly open: readonly OpenTransaction<C>[];
   readonly next: number;
@@ -62,7 +64,7 @@ export interface PackedTransactions<C, R> {
   readonly closed: readonly Closed<R>[];
 }
 
-/** So many transactions that others ended are remembered for those who asked. */
+/** How many outcomes of recovered transactions are kept for their original coordinators. */
 const closedMax = 64;
 
 export class TransactionTable<C, R> {
@@ -70,7 +72,7 @@ export class TransactionTable<C, R> {
   readonly #open = new Numbered<OpenTransaction<C>>();
   readonly #sources = new Map<string, Source<C, R>>();
   readonly #held: HeldShards<C, R>;
-  /** Transactions of this group before this one are ended, if none is open. */
+  /** The low watermark while no transaction is open. */
   #next = 0;
   #closed: readonly Closed<R>[] = [];
 
@@ -94,9 +96,7 @@ export class TransactionTable<C, R> {
     }
   }
 
-  /**
-   * All that is known, for a table that goes on from here; undefined if there never was anything.
-   */
+  /** Returns the state for a snapshot, or undefined if there has never been a transaction. */
   pack(): PackedTransactions<C, R> | undefined {
     if (this.#next === 0 && this.#sources.size === 0) return undefined;
     const sources = [...this.#sources].map(([group, { life, floor, known }]) => ({
@@ -108,22 +108,22 @@ export class TransactionTable<C, R> {
     return { open: this.open, next: this.#next, sources, closed: this.#closed };
   }
 
-  /** The transactions that this group has begun and not ended, oldest first. */
+  /** The unfinished transactions whose first participant is this group, oldest first. */
   get open(): readonly OpenTransaction<C>[] {
     return this.#open.all();
   }
 
-  /** Every transaction of this group before this one is ended. */
+  /** Every transaction that this group began with a lower id has finished. */
   get floor(): number {
     return this.#open.all()[0]?.transaction ?? this.#next;
   }
 
-  /** The shards that are held, and by whom. */
+  /** The locks, by shard. */
   get held(): ReadonlyMap<number, ShardHold> {
     return this.#held.all;
   }
 
-  /** Carries out the order of an entry. */
+  /** Applies a protocol command from the log. */
   carryOut(order: TransactionOrder<C, R>, entry: AppliedEntry): TransactionVerdict<R> {
     if (order.order === 'run') return this.#runAll(order, entry);
     if (order.order === 'begin') return this.#begin(order, entry);
@@ -143,8 +143,8 @@ export class TransactionTable<C, R> {
   }
 
   /**
-   * Lets go of what lost groups had held here. Whether they had it done is lost with them, unless
-   * this group has done its part.
+   * Releases the locks of transactions whose first participant is permanently lost. Parts that have
+   * not been committed here are discarded, whatever the decision was.
    */
   giveUp(isLost: (group: string) => boolean): void {
     for (const [group, source] of this.#sources) {
@@ -156,7 +156,7 @@ export class TransactionTable<C, R> {
     const isInOrder = parts.every(({ group }, i) => i === 0 || parts[i - 1]!.group < group);
     const [own] = parts;
     if (own?.group !== this.#runner.group || parts.length < 2 || !isInOrder) {
-      return { verdict: 'malformed', reason: `group ${this.#runner.group} is not the lowest` };
+      return { verdict: 'malformed', reason: `group ${this.#runner.group} is not the first` };
     }
     const objection = this.#held.objectionTo(own.commands);
     if (objection !== undefined) return objection;
@@ -172,7 +172,7 @@ export class TransactionTable<C, R> {
     { known }: Source<C, R>,
     { at }: AppliedEntry,
   ): TransactionVerdict<R> {
-    // Whoever asks has not heard that it is decided, and will be told by the highest group.
+    // A duplicate prepare. If a decision exists, the last participant will report it.
     if (known.has(transaction)) return { verdict: 'held' };
     const objection = this.#held.objectionTo(commands);
     if (objection !== undefined) return objection;
@@ -209,7 +209,7 @@ export class TransactionTable<C, R> {
     }
     const answers =
       before === undefined ? undefined : this.#held.free(before.commands, isDone, entry);
-    // Remembered even if it never held anything here: it must not do so later.
+    // Record the outcome even if never prepared here, so that a late prepare takes no locks.
     known.set(transaction, { state: isDone ? 'done' : 'undone', answers });
     return { verdict: 'ended', answers };
   }
@@ -234,8 +234,8 @@ export class TransactionTable<C, R> {
   }
 
   /**
-   * What is known of a group's transactions, less what it has ended; undefined if that group is no
-   * more.
+   * Returns the state kept for a first participant, after advancing its low watermark. Returns
+   * undefined if the command comes from an earlier incarnation of that group.
    */
   #sourceOf({ from, life = 0, floor }: OrderOf<C, R, 'hold' | 'decide' | 'end'>) {
     const before = this.#sources.get(from);
@@ -253,7 +253,7 @@ export class TransactionTable<C, R> {
 
   #forget(source: Source<C, R> | undefined, floor: number): void {
     if (source === undefined) return;
-    // Another Map: what has left this one would stay in memory.
+    // Build a new Map, because deleted entries would stay in memory.
     const known = new Map<number, Known<C, R>>();
     for (const [transaction, one] of source.known) {
       if (transaction >= floor) known.set(transaction, one);

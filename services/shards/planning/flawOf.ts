@@ -1,10 +1,10 @@
-/** What is wrong with an event for the plan that a person or a program has written. */
+/** Validates plan events that come from users or programs. */
 import type { ShardsEvent } from '../nextConfiguration.js';
 
-/** Longer names, and lists of more addresses, are refused. */
+/** The maximum length of a name, and of a list of names or addresses. */
 const lengthMax = 255;
 
-/** Each field of an event, and what must be in it. */
+/** The validator for each field of each event. */
 const fields: Readonly<Record<ShardsEvent['type'], Readonly<Record<string, Check>>>> = {
   join: { groups: isGroups },
   leave: { groups: isNames },
@@ -18,18 +18,18 @@ const fields: Readonly<Record<ShardsEvent['type'], Readonly<Record<string, Check
 
 type Check = (value: unknown) => boolean;
 
-/** One line for people; undefined if it is an event. */
+/** Returns a one-line validation error, or undefined if the event is well-formed. */
 export function flawOf(event: unknown): string | undefined {
   const { type } = (event ?? {}) as { readonly type?: string };
   if (typeof type !== 'string' || !Object.hasOwn(fields, type)) {
     const known = 'join, leave, move, locate and lose';
-    return `${JSON.stringify(type)} is no event for a plan: there are ${known}`;
+    return `${JSON.stringify(type)} is not a plan event: expected one of ${known}`;
   }
   const checks = Object.entries(fields[type as ShardsEvent['type']]);
   const wrong = checks.find(
     ([name, isRight]) => !isRight((event as Record<string, unknown>)[name]),
   );
-  return wrong === undefined ? undefined : `${type}: ${wrong[0]} is not what it must be`;
+  return wrong === undefined ? undefined : `${type}: ${wrong[0]} is invalid`;
 }
 
 function isName(value: unknown): boolean {

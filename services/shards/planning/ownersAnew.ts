@@ -1,11 +1,12 @@
-/** Who has what was in groups that are lost for good, once all others have said what they have. */
+/** Recovers the owners of lost groups' shards. */
 import { isLost, type ShardConfiguration } from '../shardConfiguration.js';
 import { joined, type ShardRange, within, without } from '../shardRanges.js';
 import type { ShardStatus } from '../shardStatus.js';
 
 /**
- * What a group was giving to a lost one it has back, unless that one has passed it on: then
- * somebody else has it. What nobody has begins empty where the plan wants it.
+ * Assigns the shards of lost groups, given the survivors' reports. A shard in flight to a lost
+ * group returns to its source, unless another survivor owns it. A shard that no survivor has
+ * restarts empty in the group that the plan names.
  */
 export function ownersAnew(
   plan: ShardConfiguration,
@@ -19,7 +20,7 @@ export function ownersAnew(
     for (const { first, last, at } of toLost) given.push({ first, last, group, at });
   }
   const anew: ShardRange[] = [];
-  // It may have come back from a lost group, and gone there again: the last one knows most.
+  // A shard may have gone to a lost group more than once. The latest source has the newest data.
   for (const { at: _, ...range } of given.sort((a, b) => b.at - a.at)) {
     anew.push(...within(missing, range).map((shards) => ({ ...shards, group: range.group })));
     missing = without(missing, range);

@@ -1,7 +1,7 @@
 /**
- * Tells all groups the plan, as the leader of the group that has it, or that has passed it on.
- * Every group is told once; and while groups leave, or it is looked for what lost ones had, all are
- * asked again and again what they have.
+ * Broadcasts the plan from the leader of the planner, or of the group that has just handed that
+ * role over. Each group receives a plan once. While groups are leaving or a lost group is being
+ * recovered, the broadcaster also polls all groups for their shards.
  */
 import type { Office } from '../../../actors/applying/office.js';
 import type { Cancel } from '../../../actors/time/clock.js';
@@ -17,22 +17,22 @@ export interface PlanTellerOptions<C> {
   readonly group: string;
   readonly codec: ShardCodec<C, unknown>;
   readonly talk: Pick<PlanTalk<C>, 'tell'>;
-  /** What this group has. */
+  /** Returns this group's status. */
   readonly status: () => ShardStatus;
-  /** Called once all know the plan, but for those that do not answer. */
+  /** Called when every group has received the plan or failed to respond. */
   readonly told: () => void;
 }
 
-/** Whoever did not answer is told again in so long, ms: twice as long each time, up to a bound. */
+/** Exponential backoff for resending the plan to an unresponsive group, in ms. */
 const restMinMs = 200;
 const restMaxMs = 5_000;
 
-/** Nobody waits longer for a group that does not answer, ms. */
+/** How long an unresponsive group may delay rebalancing, in ms. */
 const patienceMs = 1_000;
 
 /**
- * So long after the last answers all are asked again, while something is to be found out, ms; half
- * as long again each time, up to a bound: each question is an entry in their logs.
+ * Poll interval during a drain or recovery, in ms. It grows by half each round up to the maximum,
+ * because each poll is an entry in every group's log.
  */
 const lookMinMs = 400;
 const lookMaxMs = 10_000;
@@ -40,7 +40,7 @@ const lookMaxMs = 10_000;
 export class PlanTeller<C> {
   readonly #options: PlanTellerOptions<C>;
   #plan: ShardConfiguration | undefined;
-  /** What each group has said since the plan is this one; undefined for no answer. */
+  /** Each group's latest response to the current plan. Undefined if it did not respond. */
   readonly #heard = new Map<string, ShardStatus | undefined>();
   readonly #cancels = new Set<Cancel>();
   #isPatient = true;
@@ -54,14 +54,14 @@ export class PlanTeller<C> {
   }
 
   /**
-   * Whether moves may begin: every group knows the plan, or does not answer. Should this group be
-   * lost, the others know of all that may have shards.
+   * Whether moves may start: every group has received the plan or failed to respond. If this group
+   * is then lost, the others know all groups that may own shards.
    */
   get hasToldAll(): boolean {
     return !this.#isPatient || this.#others().every((group) => this.#heard.has(group));
   }
 
-  /** An order was carried out here, or a state restored: there may be another plan. */
+  /** Broadcasts the plan if it has changed. Call after applying a control command or a snapshot. */
   look(): void {
     const { plan } = this.#options.status();
     if (plan === this.#plan) return;
@@ -73,7 +73,7 @@ export class PlanTeller<C> {
     this.#isPatient = this.#plan !== undefined;
     if (this.#plan === undefined) return;
     for (const group of this.#everybody()) this.#tell(group, restMinMs);
-    // There may be nobody to wait for.
+    // There may be no other group to wait for.
     this.#later(0, () => this.#conclude());
     this.#later(patienceMs, () => {
       this.#isPatient = false;
@@ -81,7 +81,7 @@ export class PlanTeller<C> {
     });
   }
 
-  /** This server leads no more. */
+  /** Stops broadcasting, when this server steps down. */
   leave(): void {
     this.#isStopped = true;
     this.#stopAll();
@@ -93,14 +93,14 @@ export class PlanTeller<C> {
     this.#isLooking = false;
   }
 
-  /** All other groups that may have shards. */
+  /** All other groups that may own shards. */
   #others(): readonly string[] {
     const { groups = {}, leaving = {} } = this.#plan ?? {};
     const names = [...Object.keys(groups), ...Object.keys(leaving)];
     return names.filter((name) => name !== this.#options.group);
   }
 
-  /** A lost one that returns is to hear that it is. */
+  /** Includes lost groups, so that one that returns learns that it was declared lost. */
   #everybody(): readonly string[] {
     return [...this.#others(), ...Object.keys(this.#plan?.lost ?? {})];
   }
@@ -128,7 +128,7 @@ export class PlanTeller<C> {
     this.#cancels.add(cancel);
   }
 
-  /** Once all have answered, what they have said may change the plan. */
+  /** Once all groups have reported, proposes the end of a recovery or drain, and polls again. */
   #conclude(): void {
     const { office, codec, group, status } = this.#options;
     const { planner, seeking, leaving = {} } = this.#plan!;
@@ -155,7 +155,7 @@ function foundIn(all: ReadonlyMap<string, ShardStatus>, seeking: number): Shards
   return { type: 'found', seeking, has: Object.fromEntries(has) };
 }
 
-/** Those that have left and have nothing, and to which nothing is on its way. */
+/** Returns an `emptied` event for the leaving groups that have no shards and none in flight. */
 function emptiedIn(
   all: ReadonlyMap<string, ShardStatus>,
   leaving: ShardConfiguration['groups'],

@@ -1,4 +1,4 @@
-/** Changes the plan of all groups: which of them is to have which shards. */
+/** The client function that changes the shard plan. */
 import type { ShardConnection } from '../moveShards.js';
 import type { ShardsEvent } from '../nextConfiguration.js';
 import { jsonShardCodec, type ShardCodec } from '../shardCodec.js';
@@ -6,14 +6,14 @@ import type { ShardConfiguration } from '../shardConfiguration.js';
 import type { ShardVerdict } from '../shardOrder.js';
 
 export interface PlanShardsOptions<C> {
-  /** As the state machine was sharded with. */
+  /** The codec that was passed to `sharded`. */
   readonly codec?: ShardCodec<C, any> | undefined;
 }
 
 /**
- * Has the group that has the plan change it, and answers with the next configuration: shards move
- * by themselves then. Rejects, and all is as it was, where nothing would change, where a name is
- * unknown, or where another group has the plan; the message says which.
+ * Applies an event to the plan in the planner group, and resolves with the new configuration.
+ * Shards then migrate in the background. Rejects, with the plan unchanged, if the event would
+ * change nothing, names an unknown group, or was sent to a group that is not the planner.
  */
 export async function planShards<C>(
   planner: Pick<ShardConnection<C>, 'execute'>,
@@ -23,5 +23,5 @@ export async function planShards<C>(
   const answer = await planner.execute(codec.order({ order: 'plan', event }));
   const planned = codec.readAnswer(answer) as ShardVerdict | undefined;
   if (planned?.verdict === 'planned') return planned.configuration;
-  throw new Error(planned?.verdict === 'notPlanned' ? planned.reason : 'this group has no shards');
+  throw new Error(planned?.verdict === 'notPlanned' ? planned.reason : 'this group is not sharded');
 }

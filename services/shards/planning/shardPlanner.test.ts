@@ -1,4 +1,4 @@
-/** Tests of the plan in a group's log: what it refuses, in one line, and who has it. */
+/** Tests which group holds the plan, and which events the planner rejects. */
 import { describe, expect, it } from 'vitest';
 import { GroupShards } from '../groupShards.js';
 import type { ShardConfiguration } from '../shardConfiguration.js';
@@ -18,8 +18,8 @@ function group(name: string, isFirst = false) {
 
 const joined = { type: 'join', groups: { main: ['a:1'], 'main/2': ['b:1'], 'main/3': ['c:1'] } };
 
-describe('the plan of all groups', () => {
-  it('begins with the first group, which has all, and may say where its servers are', () => {
+describe('the shard plan', () => {
+  it('starts in the first group, whose addresses the first join may set', () => {
     const main = group('main', true);
     const { verdict, configuration } = main.plan(joined);
     expect(verdict).toBe('planned');
@@ -32,16 +32,16 @@ describe('the plan of all groups', () => {
     [{ type: 'join', groups: { 'main/2': [] } }, 'main/2 has joined already'],
     [{ type: 'leave', groups: ['main/9'] }, 'main/9 is no group here; these are: main, main/2'],
     [{ type: 'leave', groups: ['main', 'main/2', 'main/3'] }, 'no group would be left'],
-    [{ type: 'move', first: 0, last: 1, group: 'main' }, 'shards 0 to 1 are to be in main already'],
+    [{ type: 'move', first: 0, last: 1, group: 'main' }, '0 to 1 are already assigned to main'],
     [{ type: 'move', first: 3, last: 16, group: 'main' }, 'shards are numbered from 0 to 15'],
-    [{ type: 'move', first: '3', last: 3, group: 'main' }, 'move: first is not what it must be'],
-    [{ type: 'locate', groups: { 'main/2': ['b:1'] } }, 'locate: these addresses are known'],
-    [{ type: 'lose', groups: ['main'] }, 'group main is not lost: it says so itself'],
+    [{ type: 'move', first: '3', last: 3, group: 'main' }, 'move: first is invalid'],
+    [{ type: 'locate', groups: { 'main/2': ['b:1'] } }, 'locate: the addresses are unchanged'],
+    [{ type: 'lose', groups: ['main'] }, 'group main cannot declare itself lost'],
     [{ type: 'lose', groups: [] }, 'lose: name a group at least'],
-    [{ type: 'found', seeking: 1, has: {} }, 'found: not now'],
-    [{ type: 'jion', groups: {} }, '"jion" is no event for a plan'],
-    [null, 'is no event for a plan'],
-  ])('refuses %j, and stays as it is', (event, reason) => {
+    [{ type: 'found', seeking: 1, has: {} }, 'found: not allowed in the current state'],
+    [{ type: 'jion', groups: {} }, '"jion" is not a plan event'],
+    [null, 'is not a plan event'],
+  ])('rejects %j and stays unchanged', (event, reason) => {
     const main = group('main', true);
     main.plan(joined);
     const { status } = main.shards;
@@ -52,9 +52,9 @@ describe('the plan of all groups', () => {
     expect(main.shards.status).toBe(status);
   });
 
-  it('is in the first group, until that is lost: then in the first of the others', () => {
+  it('passes to the first remaining group when the planner is lost', () => {
     const [main, second, third] = [group('main', true), group('main/2'), group('main/3')];
-    expect(second.plan(joined).reason).toBe('this group has no plan, and was told of none');
+    expect(second.plan(joined).reason).toBe('this group is not the planner and knows no plan');
     const { configuration } = main.plan(joined);
     for (const one of [second, third]) one.follow(configuration);
     const move = { type: 'move', first: 0, last: 0, group: 'main/2' };
@@ -68,7 +68,7 @@ describe('the plan of all groups', () => {
     expect(main.shards.table.objectionTo(0)).toMatchObject({ why: 'moved' });
   });
 
-  it('is not taken over by one that knows less than others, until it has learnt that', () => {
+  it('is accepted from a new planner only once that has merged the plans it missed', () => {
     const [main, second, third] = [group('main', true), group('main/2'), group('main/3')];
     const known = main.plan(joined).configuration;
     second.follow(known);
@@ -81,7 +81,7 @@ describe('the plan of all groups', () => {
     expect(third.follow(learnt).status.plan).toEqual(learnt);
   });
 
-  it('gives a group that joins again another life, since its log may begin anew', () => {
+  it('gives a rejoining group a new incarnation, since its log may restart', () => {
     const main = group('main', true);
     main.plan(joined);
     main.plan({ type: 'leave', groups: ['main/2'] });

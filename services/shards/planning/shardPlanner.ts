@@ -1,8 +1,7 @@
 /**
- * The plan of all groups, in the log of the one that has it: a statechart that XState steps on
- * every server alike. That group is the first, until it leaves or is lost for good: then the first
- * of those that are left takes over. Every group knows the newest configuration, and that is all of
- * the chart's state.
+ * Runs the shard controller's statechart deterministically in the planner group's log. The planner
+ * is the first group. When it leaves or is lost, the first remaining group takes over, which is
+ * possible because the newest configuration is the chart's entire state.
  */
 import { HostedMachine } from '../../replicated/hostedMachine.js';
 import { pack } from '../../replicated/packing/pack.js';
@@ -16,7 +15,7 @@ import { flawOf } from './flawOf.js';
 export interface ShardPlannerOptions {
   /** The name of this group. */
   readonly group: string;
-  /** Whether it is the first, which has the plan if nobody else does. */
+  /** Whether this is the first group, which is the initial planner. */
   readonly isFirst: boolean;
   readonly shardCount: number;
 }
@@ -29,19 +28,17 @@ export class ShardPlanner {
     this.#options = options;
   }
 
-  /**
-   * What an event makes of the plan, if it is here. `known` is the newest that this group knows.
-   */
+  /** Applies an event to the plan, if this group is the planner. `known` is its newest plan. */
   plan(event: ShardsEvent, known: ShardConfiguration, at: number): ShardVerdict {
     const flaw = flawOf(event);
     if (flaw !== undefined) return refused(flaw);
     const { group } = this.#options;
     const before = known.number === 0 ? this.#first(event) : known;
     const planner = before?.planner;
-    if (planner === undefined) return refused('this group has no plan, and was told of none');
+    if (planner === undefined) return refused('this group is not the planner and knows no plan');
     const successor = successorOf(planner, event, known);
     if (planner === group && successor !== undefined) {
-      return refused(`group ${group} is not lost: it says so itself`);
+      return refused(`group ${group} cannot declare itself lost`);
     }
     const next = successor ?? planner;
     if (next !== group) return refused(`group ${next} has the plan: ask there`, next);
@@ -49,7 +46,7 @@ export class ShardPlanner {
   }
 
   #step(before: ShardConfiguration, event: ShardsEvent, at: number): ShardVerdict {
-    // Made when there is something to plan: most groups never plan.
+    // Created lazily, because most groups are never the planner.
     this.#hosted ??= new HostedMachine({
       name: 'shards',
       machine: shards(this.#options.shardCount),
@@ -58,7 +55,7 @@ export class ShardPlanner {
     });
     try {
       const stepped = this.#hosted.step(stateOf(before), othersIn(event, before), { at, seed: 0 });
-      if (stepped === undefined) return refused(`${event.type}: not now`);
+      if (stepped === undefined) return refused(`${event.type}: not allowed in the current state`);
       const { latest } = stepped.state.context as unknown as ShardsContext;
       return { verdict: 'planned', configuration: latest };
     } catch (error) {
@@ -66,7 +63,9 @@ export class ShardPlanner {
     }
   }
 
-  /** Before the first event the first group has everything; it may say where its servers are. */
+  /**
+   * The implicit first configuration: the first group owns all shards. A join may add addresses.
+   */
   #first(event: ShardsEvent): ShardConfiguration | undefined {
     const { group, isFirst, shardCount } = this.#options;
     if (!isFirst) return undefined;
@@ -80,14 +79,14 @@ function refused(reason: string, planner?: string): ShardVerdict {
   return { verdict: 'notPlanned', reason, ...(planner === undefined ? {} : { planner }) };
 }
 
-/** The chart as it is after this configuration. Nobody asks it for earlier ones. */
+/** The chart's state for a configuration. Earlier configurations are not needed here. */
 function stateOf(latest: ShardConfiguration): PackedState {
   const context = pack({ latest, earlier: [] } satisfies ShardsContext, 'context');
   const value = latest.seeking === undefined ? 'divided' : 'seeking';
   return { status: 'active', value, context };
 }
 
-/** The first join may name the first group as well: that is there already. */
+/** Removes the first group from the first join event, because it is already a member. */
 function othersIn(event: ShardsEvent, { number, planner }: ShardConfiguration): ShardsEvent {
   if (event.type !== 'join' || number > 0) return event;
   const { [planner!]: _, ...groups } = event.groups;
@@ -98,7 +97,7 @@ function takenOver(known: ShardConfiguration, planner: string): ShardConfigurati
   return { ...known, planner, takeovers: [...(known.takeovers ?? []), known.number] };
 }
 
-/** Who plans once this event has come: the first of those that are left, if the planner is lost. */
+/** If the event declares the planner lost, returns its successor: the first remaining group. */
 function successorOf(
   planner: string,
   event: ShardsEvent,

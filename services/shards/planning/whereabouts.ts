@@ -1,21 +1,22 @@
-/** Where to send whoever asks a group for shards that it does not have. */
+/** Redirect hints for the shards that a group does not own. */
 import { isMember, type ShardConfiguration } from '../shardConfiguration.js';
 import { joined, type ShardRange, within, without } from '../shardRanges.js';
 
 export interface Known {
-  /** Where they were known to be. */
+  /** The previous hints. */
   readonly gone: readonly ShardRange[];
-  /** The plan until now, and the next one. */
+  /** The previous plan. `plan` is the new one. */
   readonly before: ShardConfiguration;
   readonly plan: ShardConfiguration;
-  /** The group that is asked. */
+  /** The group that issues the redirects. */
   readonly group: string;
 }
 
 /**
- * For each shard the group that this one gave it to, or the one that had it by the plan before, and
- * else the one that is to have it. Where it went on from there, that group knows. What is to come
- * here from nobody knows where, the planner can tell: it has seen all plans.
+ * Computes where to redirect requests for shards that a group does not own. In order of preference:
+ * the previous hint, the owner in the previous plan, the owner in the new plan. That group can
+ * redirect further. Incoming shards of unknown origin point to the planner, which has seen every
+ * plan.
  */
 export function whereabouts(
   shards: readonly ShardRange[],
@@ -32,7 +33,7 @@ export function whereabouts(
   return joined(known.filter((range) => range.group !== '' && range.group !== group));
 }
 
-/** The range, and where others say something of it, what they say. */
+/** Splits `range`, replacing its parts with the overlapping parts of `overrides`. */
 function overlaid(range: ShardRange, others: readonly ShardRange[]): readonly ShardRange[] {
   const over = within(others, range);
   const rest = over.reduce<readonly ShardRange[]>((left, one) => without(left, one), [range]);
