@@ -2,7 +2,7 @@
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { server as serverMachine } from '../../machines/server.js';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
-import { objectionIn } from '../../services/shards/shardable.js';
+import { parseRedirect } from '../../services/shards/shardable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import { type ShardedStateMachine, sharded } from '../../services/shards/sharded.js';
 import type { Shards } from '../../services/shards/shardRanges.js';
@@ -41,7 +41,7 @@ export interface PlayShardsOptions {
 export const shardDirections: Directions = {
   partOf: (what) => (what as Partial<Add> | undefined)?.shard ?? 0,
   whereInstead(outcome) {
-    const objection = outcome.type === 'threw' ? objectionIn(outcome) : undefined;
+    const objection = outcome.type === 'threw' ? parseRedirect(outcome) : undefined;
     return objection?.why === 'busy' ? '' : objection?.to;
   },
 };

@@ -3,7 +3,7 @@
  * may be behind or about to die, as a process does that has servers of all groups.
  */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
-import { objectionIn, type ShardObjection } from '../../services/shards/shardable.js';
+import { parseRedirect, type ShardObjection } from '../../services/shards/shardable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import {
   type Look,
@@ -80,7 +80,7 @@ export class ReadAskers {
     this.#options.groups.request({ client, group, query }, ({ output }, outcome) => {
       if (outcome.type === 'done') return seen({ index: outcome.index, answer: output as List });
       if (outcome.type !== 'threw') return seen('silent');
-      this.#options.moved(objectionIn(outcome)!);
+      this.#options.moved(parseRedirect(outcome)!);
       seen('elsewhere');
     });
   }

@@ -9,9 +9,9 @@ import { SignsOfLife } from '../../services/transactions/signsOfLife.js';
 import { type Transacted, transact } from '../../services/transactions/transact.js';
 import type { AskGroup } from '../../services/transactions/transactionDriver.js';
 import type {
-  Answers,
-  Part,
-  TransactionAnswer,
+  ParticipantResponse,
+  ResultsByGroup,
+  TransactionPart,
 } from '../../services/transactions/transactionOrder.js';
 import type { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { rightClock } from '../../sim/time/rightClock.js';
@@ -181,14 +181,14 @@ export class TransactionAskers {
 }
 
 /** The names of the transactions that append something. */
-function namesIn(parts: readonly Part<ListStep>[]): ReadonlySet<string> {
+function namesIn(parts: readonly TransactionPart<ListStep>[]): ReadonlySet<string> {
   const steps = parts.flatMap(({ commands }) => commands);
   return new Set(
     steps.flatMap((step) => (step.type === 'append' ? transactionOf(step.value) : [])),
   );
 }
 
-function answerOf(outcome: Transaction['outcome'], output: unknown): TransactionAnswer<unknown> {
+function answerOf(outcome: Transaction['outcome'], output: unknown): ParticipantResponse<unknown> {
   const verdict = outcome === 'done' ? codec!.readAnswer(output) : undefined;
   return verdict ?? { verdict: outcome === 'notDone' ? 'notDone' : 'unknown', reason: '' };
 }
@@ -208,7 +208,7 @@ function seen(
   return { outcome: 'done', output };
 }
 
-function outputOf(answers: Answers<unknown>, group: string, place: number): Output {
+function outputOf(answers: ResultsByGroup<unknown>, group: string, place: number): Output {
   const answer = answers[group]![place]!;
   return 'result' in answer ? (answer.result as Output) : null;
 }

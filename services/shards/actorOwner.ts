@@ -5,12 +5,12 @@
  * The link is a property of the actor. With a WeakMap, V8 would retain every transaction and every
  * chunk of a move until the next full garbage collection.
  */
-const owner = Symbol('owner');
+const ownerKey = Symbol('owner');
 
-export function own(actor: object, by: object): void {
-  Object.assign(actor, { [owner]: by });
+export function setActorOwner(actor: object, owner: object): void {
+  Object.assign(actor, { [ownerKey]: owner });
 }
 
-export function ownerOf(actor: object): unknown {
-  return (actor as { readonly [owner]: unknown })[owner];
+export function getActorOwner(actor: object): unknown {
+  return (actor as { readonly [ownerKey]: unknown })[ownerKey];
 }

@@ -2,57 +2,63 @@
 import type { TableOrder } from './shardOrder.js';
 import { type PackedShardTable, type ShardHolder, ShardTable } from './shardTable.js';
 
-export interface Orders<World> {
+export interface Model<World> {
   readonly start: World;
   /** Returns every possible next state. */
   readonly successors: (world: World) => Iterable<World>;
   /** Safety: returns the violated invariant, if any. */
-  readonly wrong: (world: World) => string | undefined;
+  readonly violation: (world: World) => string | undefined;
   /** Liveness: a goal state must be reachable from every state. */
   readonly isGoal: (world: World) => boolean;
 }
 
 /** Returns the state count and the first violation: `stuck` if a state cannot reach a goal. */
-export function explore<World>({ start, successors, wrong, isGoal }: Orders<World>) {
-  const seen = new Map([[nameOf(start), 0]]);
+export function explore<World>({ start, successors, violation, isGoal }: Model<World>) {
+  const seen = new Map([[keyOf(start), 0]]);
   const worlds = [start];
-  const comesFrom: number[][] = [[]];
+  const predecessors: number[][] = [[]];
   const goals: number[] = [];
-  for (let at = 0; at < worlds.length; at++) {
-    const why = wrong(worlds[at]!);
-    if (why !== undefined) return { worlds: worlds.length, wrong: why };
-    if (isGoal(worlds[at]!)) goals.push(at);
-    for (const next of successors(worlds[at]!)) {
-      const name = nameOf(next);
-      const known = seen.get(name);
-      if (known === undefined) {
-        seen.set(name, worlds.length);
+  for (let stateId = 0; stateId < worlds.length; stateId++) {
+    const violated = violation(worlds[stateId]!);
+    if (violated !== undefined) return { worlds: worlds.length, violation: violated };
+    if (isGoal(worlds[stateId]!)) goals.push(stateId);
+    for (const next of successors(worlds[stateId]!)) {
+      const key = keyOf(next);
+      const knownId = seen.get(key);
+      if (knownId === undefined) {
+        seen.set(key, worlds.length);
         worlds.push(next);
-        comesFrom.push([at]);
-      } else comesFrom[known]!.push(at);
+        predecessors.push([stateId]);
+      } else predecessors[knownId]!.push(stateId);
     }
   }
-  return { worlds: worlds.length, wrong: stuck(comesFrom, goals) > 0 ? 'stuck' : undefined };
+  return {
+    worlds: worlds.length,
+    violation: countStuck(predecessors, goals) > 0 ? 'stuck' : undefined,
+  };
 }
 
-function nameOf(world: unknown): string {
+function keyOf(world: unknown): string {
   return JSON.stringify(world, (_, value) =>
     value instanceof Uint8Array ? new TextDecoder().decode(value) : (value as unknown),
   );
 }
 
 /** Counts the states from which no goal is reachable. */
-function stuck(comesFrom: readonly (readonly number[])[], goals: readonly number[]): number {
-  const free = new Set(goals);
+function countStuck(
+  predecessors: readonly (readonly number[])[],
+  goals: readonly number[],
+): number {
+  const canReachGoal = new Set(goals);
   const work = [...goals];
-  for (let at = work.pop(); at !== undefined; at = work.pop()) {
-    for (const before of comesFrom[at]!) {
-      if (free.has(before)) continue;
-      free.add(before);
+  for (let stateId = work.pop(); stateId !== undefined; stateId = work.pop()) {
+    for (const before of predecessors[stateId]!) {
+      if (canReachGoal.has(before)) continue;
+      canReachGoal.add(before);
       work.push(before);
     }
   }
-  return comesFrom.length - free.size;
+  return predecessors.length - canReachGoal.size;
 }
 
 /** The serialized state of a group. */
@@ -66,13 +72,17 @@ export class TextGroup implements ShardHolder {
   text: string;
   readonly table: ShardTable;
 
-  constructor({ text, packed }: PackedGroup, name = '', make: typeof ShardTable = ShardTable) {
+  constructor(
+    { text, packed }: PackedGroup,
+    name = '',
+    tableClass: typeof ShardTable = ShardTable,
+  ) {
     this.text = text;
-    this.table = new make(this, packed, name);
+    this.table = new tableClass(this, packed, name);
   }
 
-  take(piece: Uint8Array): void {
-    this.text += new TextDecoder().decode(piece);
+  take(chunk: Uint8Array): void {
+    this.text += new TextDecoder().decode(chunk);
   }
 
   drop(): void {
@@ -80,7 +90,7 @@ export class TextGroup implements ShardHolder {
   }
 
   get serves(): boolean {
-    return this.table.objectionTo(0) === undefined;
+    return this.table.redirectFor(0) === undefined;
   }
 
   pack(): PackedGroup {
@@ -89,10 +99,10 @@ export class TextGroup implements ShardHolder {
 }
 
 export const shard = { first: 0, last: 0 };
-const none = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
 /** A mover's knowledge of a move that has begun. */
-export interface Drive {
+export interface MoverState {
   readonly move: number;
   readonly text: string;
   readonly outcome: '' | 'taken' | 'refused';
@@ -100,7 +110,7 @@ export interface Drive {
 
 export interface World {
   readonly groups: readonly PackedGroup[];
-  readonly drives: readonly (Drive | null)[];
+  readonly movers: readonly (MoverState | null)[];
   readonly acknowledged: string;
   /** The log index for the next `begin` entry. Other indexes do not matter. */
   readonly index: number;
@@ -109,54 +119,60 @@ export interface World {
 export type Moves = readonly (readonly [from: number, to: number])[];
 
 /** Returns the state after one group has applied one entry. */
-export function after<W extends World>(
+export function afterEntry<W extends World>(
   world: W,
-  number: number,
-  make: typeof ShardTable,
+  groupIndex: number,
+  tableClass: typeof ShardTable,
   change: (group: TextGroup) => Partial<W>,
 ): W {
-  const group = new TextGroup(world.groups[number]!, `${number}`, make);
+  const group = new TextGroup(world.groups[groupIndex]!, `${groupIndex}`, tableClass);
   const changed = change(group);
-  return { ...world, groups: world.groups.with(number, group.pack()), ...changed };
+  return { ...world, groups: world.groups.with(groupIndex, group.pack()), ...changed };
 }
 
 /** Yields every possible next step of a move, including steps by stale movers. */
-export function* driven<W extends World>(
+export function* moveSteps<W extends World>(
   world: W,
-  place: number,
+  moveIndex: number,
   [from, to]: readonly [from: number, to: number],
-  make: typeof ShardTable,
+  tableClass: typeof ShardTable,
 ): Generator<W> {
-  const drive = world.drives[place]!;
-  const withDrive = (next: Drive) =>
-    ({ drives: world.drives.with(place, next) }) as unknown as Partial<W>;
-  const order = (given: TableOrder, number: number, heard: (verdict: string) => Partial<W>) =>
-    after(world, number, make, ({ table }) => heard(table.carryOut(given, world.index).verdict));
-  if (drive === null) {
+  const mover = world.movers[moveIndex]!;
+  const withMover = (next: MoverState) =>
+    ({ movers: world.movers.with(moveIndex, next) }) as unknown as Partial<W>;
+  const apply = (
+    command: TableOrder,
+    groupIndex: number,
+    onResult: (verdict: string) => Partial<W>,
+  ) =>
+    afterEntry(world, groupIndex, tableClass, ({ table }) =>
+      onResult(table.apply(command, world.index).verdict),
+    );
+  if (mover === null) {
     const { text } = world.groups[from]!;
-    const begun = order({ order: 'begin', ...shard, to: `${to}` }, from, (verdict) =>
+    const begun = apply({ order: 'begin', ...shard, to: `${to}` }, from, (verdict) =>
       verdict === 'begun'
-        ? { ...withDrive({ move: world.index, text, outcome: '' }), index: world.index + 1 }
+        ? { ...withMover({ move: world.index, text, outcome: '' }), index: world.index + 1 }
         : {},
     );
-    if (begun.drives !== world.drives) yield begun;
+    if (begun.movers !== world.movers) yield begun;
     return;
   }
-  const { floor } = new TextGroup(world.groups[from]!, `${from}`, make).table;
-  const bytes = new TextEncoder().encode(drive.text);
+  const { floor } = new TextGroup(world.groups[from]!, `${from}`, tableClass).table;
+  const bytes = new TextEncoder().encode(mover.text);
   // A stale mover sends the low watermark from when the move began.
-  for (const [attempt, said] of [
-    [1, drive.move],
+  for (const [attempt, sentFloor] of [
+    [1, mover.move],
     [2, floor],
   ] as const) {
-    const move = { from: `${from}`, move: drive.move, floor: said, attempt };
-    yield order({ order: 'stage', ...move, place: 0, bytes }, to, () => ({}));
-    const decide = { order: 'decide', ...move, ...shard, pieces: 2, bytes: none } as const;
-    yield order(decide, to, (verdict) =>
-      verdict === 'taken' || verdict === 'refused' ? withDrive({ ...drive, outcome: verdict }) : {},
+    const move = { from: `${from}`, move: mover.move, floor: sentFloor, attempt };
+    yield apply({ order: 'stage', ...move, place: 0, bytes }, to, () => ({}));
+    const decide = { order: 'decide', ...move, ...shard, pieces: 2, bytes: noBytes } as const;
+    yield apply(decide, to, (verdict) =>
+      verdict === 'taken' || verdict === 'refused' ? withMover({ ...mover, outcome: verdict }) : {},
     );
   }
-  if (drive.outcome === '') return;
-  const isTaken = drive.outcome === 'taken';
-  yield order({ order: 'end', move: drive.move, isTaken }, from, () => ({}));
+  if (mover.outcome === '') return;
+  const isTaken = mover.outcome === 'taken';
+  yield apply({ order: 'end', move: mover.move, isTaken }, from, () => ({}));
 }

@@ -20,7 +20,7 @@ function firstGroup() {
 }
 
 /** The state machine's bytes in that release's newest snapshot. */
-function written(): Buffer {
+function releaseSnapshot(): Buffer {
   const newest = readdirSync(folder)
     .filter((name) => name.startsWith('snapshot'))
     .at(-1)!;
@@ -34,7 +34,7 @@ function written(): Buffer {
 const entry = { index: 10_000, term: 9, at: Date.UTC(2_026, 11, 21), random: () => 0 };
 
 it('writes the snapshots of release 395a812', () => {
-  const state = written();
+  const state = releaseSnapshot();
   expect(state.length).toBeGreaterThan(20_000);
   const machine = firstGroup();
   machine.restore([state]);
@@ -44,14 +44,16 @@ it('writes the snapshots of release 395a812', () => {
 it('keeps that format until a second group joins, even after rejected control commands', () => {
   const [machine, plain] = [firstGroup(), shardableKvStateMachine()];
   const key = new TextEncoder().encode('key');
-  const bytesOf = (one: typeof plain | typeof machine) => Buffer.concat([...one.snapshot()]);
-  for (const one of [machine, plain]) one.apply(encodeCommand(operation.set, 0, key, key), entry);
-  const order = (event: object) => slotCodec.order({ order: 'plan', event } as never);
-  machine.apply(order({ type: 'leave', groups: ['main'] }), entry);
+  const snapshotOf = (candidate: typeof plain | typeof machine) =>
+    Buffer.concat([...candidate.snapshot()]);
+  for (const candidate of [machine, plain])
+    candidate.apply(encodeCommand(operation.set, 0, key, key), entry);
+  const planCommand = (event: object) => slotCodec.order({ order: 'plan', event } as never);
+  machine.apply(planCommand({ type: 'leave', groups: ['main'] }), entry);
   machine.apply(slotCodec.order({ order: 'announce', server: 's1', front: 'a:1' }), entry);
-  expect(bytesOf(machine).equals(bytesOf(plain))).toBe(true);
-  machine.apply(order({ type: 'join', groups: { 'main/2': ['b:1'] } }), entry);
-  expect(bytesOf(machine).equals(bytesOf(plain))).toBe(false);
+  expect(snapshotOf(machine).equals(snapshotOf(plain))).toBe(true);
+  machine.apply(planCommand({ type: 'join', groups: { 'main/2': ['b:1'] } }), entry);
+  expect(snapshotOf(machine).equals(snapshotOf(plain))).toBe(false);
 });
 
 it('marks control commands as unreadable by release 395a812', () => {

@@ -22,10 +22,11 @@ export function fromShardReducer<S, C, R>(
   return () => {
     let states = new Map<number, S>();
     const stateOf = (shard: number) => states.get(shard) ?? initial;
-    const shardOf = (what: C | number) => (typeof what === 'number' ? what : reducer.shardOf(what));
+    const shardOf = (request: C | number) =>
+      typeof request === 'number' ? request : reducer.shardOf(request);
     return {
       shardCount,
-      shardsOf: (what) => [shardOf(what)],
+      shardsOf: (request) => [shardOf(request)],
       apply(command) {
         const shard = shardOf(command);
         const { state, result } = reducer.apply(stateOf(shard), command);
@@ -37,7 +38,7 @@ export function fromShardReducer<S, C, R>(
       // One chunk per shard.
       give({ first, last }, from) {
         const shard = from?.length === undefined ? first : (jsonCodec.decode(from) as number);
-        const piece = jsonCodec.encode([...states].filter(([one]) => one === shard));
+        const piece = jsonCodec.encode([...states].filter(([candidate]) => candidate === shard));
         return shard === last ? { piece } : { piece, next: jsonCodec.encode(shard + 1) };
       },
       take(piece) {
@@ -52,8 +53,8 @@ export function fromShardReducer<S, C, R>(
       },
       snapshot: () => [jsonCodec.encode([...states])],
       restore(chunks) {
-        const whole = Uint8Array.from([...chunks].flatMap((chunk) => [...chunk]));
-        states = new Map(jsonCodec.decode(whole) as [number, S][]);
+        const bytes = Uint8Array.from([...chunks].flatMap((chunk) => [...chunk]));
+        states = new Map(jsonCodec.decode(bytes) as [number, S][]);
       },
     };
   };

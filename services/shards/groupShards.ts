@@ -3,9 +3,14 @@
  * front ends. Control commands from the log change it deterministically.
  */
 import { ShardPlanner, type ShardPlannerOptions } from './planning/shardPlanner.js';
-import type { OrderOf, ShardOrder, ShardVerdict } from './shardOrder.js';
+import type { ShardOrder, ShardOrderOf, ShardVerdict } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
-import { firstShards, type PackedShardTable, type ShardHolder, ShardTable } from './shardTable.js';
+import {
+  initialShardTable,
+  type PackedShardTable,
+  type ShardHolder,
+  ShardTable,
+} from './shardTable.js';
 
 /** The metadata in snapshots. */
 export interface PackedGroupShards extends PackedShardTable {
@@ -24,15 +29,18 @@ export class GroupShards {
   /** Restores the metadata from `packed`, or creates that of a new group. */
   constructor(holder: ShardHolder, options: ShardPlannerOptions, packed?: PackedGroupShards) {
     const { group, isFirst, shardCount } = options;
-    const all = isFirst ? [{ first: 0, last: shardCount - 1 }] : [];
-    this.#table = new ShardTable(holder, packed ?? firstShards(all), group);
+    const initialShards = isFirst ? [{ first: 0, last: shardCount - 1 }] : [];
+    this.#table = new ShardTable(holder, packed ?? initialShardTable(initialShards), group);
     this.#planner = new ShardPlanner(options);
     this.#isFirst = isFirst;
     const { owned, open, plan } = this.#table;
     this.#status = { owned, open, plan, fronts: packed?.fronts ?? {}, leader: packed?.leader };
   }
 
-  get table(): Pick<ShardTable, 'objectionTo' | 'open' | 'owned' | 'floor' | 'plan' | 'isOut'> {
+  get table(): Pick<
+    ShardTable,
+    'redirectFor' | 'open' | 'owned' | 'floor' | 'plan' | 'isExcluded'
+  > {
     return this.#table;
   }
 
@@ -42,7 +50,7 @@ export class GroupShards {
   }
 
   /** Whether this is the first group and its metadata is still in the initial state. */
-  get isUntouched(): boolean {
+  get isPristine(): boolean {
     const { sources, nextMove, plan } = this.#table.pack();
     return this.#isFirst && sources.length === 0 && nextMove === 0 && plan === undefined;
   }
@@ -57,41 +65,42 @@ export class GroupShards {
   }
 
   /** Applies the control command at log index `index`, written at log time `at`. */
-  carryOut(order: ShardOrder, { index, at }: { readonly index: number; readonly at: number }) {
-    const verdict = this.#carryOut(order, index, at);
+  apply(command: ShardOrder, { index, at }: { readonly index: number; readonly at: number }) {
+    const verdict = this.#apply(command, index, at);
     const { owned, open, plan } = this.#table;
-    const before = this.#status;
-    const isSame = owned === before.owned && open === before.open && plan === before.plan;
-    if (!isSame) this.#status = { ...before, owned, open, plan };
+    const previous = this.#status;
+    const isUnchanged =
+      owned === previous.owned && open === previous.open && plan === previous.plan;
+    if (!isUnchanged) this.#status = { ...previous, owned, open, plan };
     return verdict === 'followed' ? ({ verdict, status: this.#status } as const) : verdict;
   }
 
-  #carryOut(order: ShardOrder, index: number, at: number): ShardVerdict | 'followed' {
-    switch (order.order) {
+  #apply(command: ShardOrder, index: number, at: number): ShardVerdict | 'followed' {
+    switch (command.order) {
       case 'plan': {
-        const verdict = this.#planner.plan(order.event, this.#table.plan, at);
+        const verdict = this.#planner.plan(command.event, this.#table.plan, at);
         if (verdict.verdict === 'planned') this.#table.follow(verdict.configuration);
         return verdict;
       }
       case 'follow':
-        this.#table.follow(order.configuration);
+        this.#table.follow(command.configuration);
         return 'followed';
       case 'announce':
-        return this.#announce(order);
+        return this.#announce(command);
       default:
-        return this.#table.carryOut(order, index, at);
+        return this.#table.apply(command, index, at);
     }
   }
 
-  #announce({ server, front, isLeader = false }: OrderOf<'announce'>): ShardVerdict {
+  #announce({ server, front, isLeader = false }: ShardOrderOf<'announce'>): ShardVerdict {
     if (this.#table.plan.number === 0) {
       return { verdict: 'notAnnounced', reason: 'there is no shard plan yet' };
     }
-    const { [server]: known, ...others } = this.#status.fronts;
-    const { leader: before } = this.#status;
-    const leader = isLeader ? server : before;
-    if ((known ?? '') !== front || leader !== before) {
-      const fronts = front === '' ? others : { ...others, [server]: front };
+    const { [server]: previousFront, ...otherFronts } = this.#status.fronts;
+    const { leader: previous } = this.#status;
+    const leader = isLeader ? server : previous;
+    if ((previousFront ?? '') !== front || leader !== previous) {
+      const fronts = front === '' ? otherFronts : { ...otherFronts, [server]: front };
       this.#status = { ...this.#status, fronts, leader };
     }
     return { verdict: 'announced' };

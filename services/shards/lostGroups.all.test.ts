@@ -5,29 +5,29 @@
 import { expect, it } from 'vitest';
 import { triesAll } from '../../properties/support/extent.js';
 import {
-  after,
-  driven,
+  afterEntry,
   explore,
   type Moves,
+  moveSteps,
   shard,
   TextGroup,
   type World,
 } from './allOrders.fixture.js';
 import { nextConfiguration } from './nextConfiguration.js';
-import { isLost, type ShardConfiguration, unplanned } from './shardConfiguration.js';
+import { isGroupLost, type ShardConfiguration, unplanned } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
-import { firstShards, ShardTable } from './shardTable.js';
+import { initialShardTable, ShardTable } from './shardTable.js';
 
 interface PlannedWorld extends World {
   /** Every plan so far, oldest first. */
   readonly plans: readonly ShardConfiguration[];
   /** The shards that each group has reported since the loss. */
-  readonly said: readonly (Pick<ShardStatus, 'owned' | 'open'> | null)[];
+  readonly reports: readonly (Pick<ShardStatus, 'owned' | 'open'> | null)[];
   readonly isLost: boolean;
 }
 
-const lost = 1;
-const first = {
+const lostGroup = 1;
+const firstPlan = {
   ...unplanned,
   number: 1,
   planner: '0',
@@ -36,45 +36,49 @@ const first = {
 };
 
 function start(owner: number, moves: Moves): PlannedWorld {
-  const groups = [0, 1, 2].map((number) => ({
+  const groups = [0, 1, 2].map((groupIndex) => ({
     text: '',
-    packed: { ...firstShards(number === owner ? [shard] : []), plan: first, anew: 0 },
+    packed: { ...initialShardTable(groupIndex === owner ? [shard] : []), plan: firstPlan, anew: 0 },
   }));
-  const drives = moves.map(() => null);
-  const said = [null, null, null];
-  return { groups, drives, said, plans: [first], acknowledged: '', index: 1, isLost: false };
+  const movers = moves.map(() => null);
+  const reports = [null, null, null];
+  return { groups, movers, reports, plans: [firstPlan], acknowledged: '', index: 1, isLost: false };
 }
 
-const opened = ({ groups }: World, make: typeof ShardTable) =>
-  groups.map((group, number) => new TextGroup(group, `${number}`, make));
+const restoreGroups = ({ groups }: World, tableClass: typeof ShardTable) =>
+  groups.map((group, groupIndex) => new TextGroup(group, `${groupIndex}`, tableClass));
 
 /** The groups that serve the shard, excluding a lost one. */
-const owners = (world: PlannedWorld, make: typeof ShardTable) =>
-  opened(world, make).filter(({ serves }, number) => serves && !(world.isLost && number === lost));
+const owners = (world: PlannedWorld, tableClass: typeof ShardTable) =>
+  restoreGroups(world, tableClass).filter(
+    ({ serves }, groupIndex) => serves && !(world.isLost && groupIndex === lostGroup),
+  );
 
-function* successors(world: PlannedWorld, moves: Moves, make: typeof ShardTable) {
-  for (const [place, move] of moves.entries()) yield* driven(world, place, move, make);
+function* successors(world: PlannedWorld, moves: Moves, tableClass: typeof ShardTable) {
+  for (const [moveIndex, move] of moves.entries())
+    yield* moveSteps(world, moveIndex, move, tableClass);
   const latest = world.plans.at(-1)!;
   if (!world.isLost) {
-    const plan = nextConfiguration(latest, { type: 'lose', groups: [`${lost}`] }, 1);
-    yield { ...planned(world, plan, make), isLost: true, acknowledged: '' };
+    const plan = nextConfiguration(latest, { type: 'lose', groups: [`${lostGroup}`] }, 1);
+    yield { ...withPlan(world, plan, tableClass), isLost: true, acknowledged: '' };
   }
   for (const plan of world.plans.slice(1)) {
-    for (const number of [0, 1, 2]) yield told(world, number, plan, make);
+    for (const groupIndex of [0, 1, 2]) yield deliverPlan(world, groupIndex, plan, tableClass);
   }
-  const [planner, , other] = world.said;
+  const [planner, , other] = world.reports;
   if (latest.seeking !== undefined && planner != null && other != null) {
     const event = {
       type: 'found',
       seeking: latest.seeking,
       has: { 0: planner, 2: other },
     } as const;
-    yield planned(world, nextConfiguration(latest, event, 1), make);
+    yield withPlan(world, nextConfiguration(latest, event, 1), tableClass);
   }
-  for (const [number, { serves }] of opened(world, make).entries()) {
-    if (!serves || world.acknowledged !== '' || (world.isLost && number === lost)) continue;
+  for (const [groupIndex, { serves }] of restoreGroups(world, tableClass).entries()) {
+    if (!serves || world.acknowledged !== '' || (world.isLost && groupIndex === lostGroup))
+      continue;
     const acknowledged = world.isLost ? 'y' : 'x';
-    yield after(world, number, make, (group) => {
+    yield afterEntry(world, groupIndex, tableClass, (group) => {
       group.text += acknowledged;
       return { acknowledged };
     });
@@ -82,39 +86,39 @@ function* successors(world: PlannedWorld, moves: Moves, make: typeof ShardTable)
 }
 
 /** Installs a new plan in the first group, which is the planner. */
-function planned(world: PlannedWorld, plan: ShardConfiguration, make: typeof ShardTable) {
-  return after(world, 0, make, ({ table }) => {
+function withPlan(world: PlannedWorld, plan: ShardConfiguration, tableClass: typeof ShardTable) {
+  return afterEntry(world, 0, tableClass, ({ table }) => {
     table.follow(plan);
     return { plans: [...world.plans, plan] };
   });
 }
 
 /** Delivers a plan to a group, and the group's status to the planner. */
-function told(
+function deliverPlan(
   world: PlannedWorld,
-  number: number,
+  groupIndex: number,
   plan: ShardConfiguration,
-  make: typeof ShardTable,
+  tableClass: typeof ShardTable,
 ) {
-  return after(world, number, make, ({ table }) => {
+  return afterEntry(world, groupIndex, tableClass, ({ table }) => {
     table.follow(plan);
-    const { owned, open, plan: known } = table;
-    const counts = plan.seeking !== undefined && known.number === plan.number;
-    return counts ? { said: world.said.with(number, { owned, open }) } : {};
+    const { owned, open, plan: knownPlan } = table;
+    const isValidReport = plan.seeking !== undefined && knownPlan.number === plan.number;
+    return isValidReport ? { reports: world.reports.with(groupIndex, { owned, open }) } : {};
   });
 }
 
-function exploreLoss(owner: number, moves: Moves, make: typeof ShardTable = ShardTable) {
+function exploreLoss(owner: number, moves: Moves, tableClass: typeof ShardTable = ShardTable) {
   return explore<PlannedWorld>({
     start: start(owner, moves),
-    successors: (world) => successors(world, moves, make),
-    wrong(world) {
-      const [one, other] = owners(world, make);
+    successors: (world) => successors(world, moves, tableClass),
+    violation(world) {
+      const [firstOwner, other] = owners(world, tableClass);
       if (other !== undefined) return 'two owners';
       // Data that only the lost group had is gone, but later writes must survive.
-      return one?.text.endsWith(world.acknowledged) === false ? 'lost' : undefined;
+      return firstOwner?.text.endsWith(world.acknowledged) === false ? 'lost' : undefined;
     },
-    isGoal: (world) => owners(world, make).length === 1,
+    isGoal: (world) => owners(world, tableClass).length === 1,
   });
 }
 
@@ -143,8 +147,8 @@ const cases: readonly [string, number, Moves][] = [
 it.each(triesAll ? cases : cases.slice(0, -1))(
   'a shard has one owner when a group is lost %s',
   (_, owner, moves) => {
-    const { worlds, wrong } = exploreLoss(owner, moves);
-    expect(wrong).toBeUndefined();
+    const { worlds, violation } = exploreLoss(owner, moves);
+    expect(violation).toBeUndefined();
     expect(worlds).toBeGreaterThan(10);
   },
 );
@@ -156,7 +160,7 @@ const mutants: readonly [string, typeof ShardTable, number, Moves][] = [
     class extends ShardTable {
       override pack() {
         const packed = super.pack();
-        return { ...packed, open: packed.open.filter(({ to }) => !isLost(this.plan, to)) };
+        return { ...packed, open: packed.open.filter(({ to }) => !isGroupLost(this.plan, to)) };
       }
     },
     ...([
@@ -180,5 +184,5 @@ const mutants: readonly [string, typeof ShardTable, number, Moves][] = [
 ];
 
 it.each(mutants)('a shard gets two owners if a group %s', (_, mutant, owner, moves) => {
-  expect(exploreLoss(owner, moves, mutant).wrong).toBe('two owners');
+  expect(exploreLoss(owner, moves, mutant).violation).toBe('two owners');
 });

@@ -15,18 +15,18 @@ export interface MoveContext {
 export type MoveEvent =
   /** Only the last chunk remains. It is sent with the request to decide. */
   | { readonly type: 'last' }
-  | { readonly type: MoveVerdict }
+  | { readonly type: MoveResult }
   /** The response was lost or unintelligible. */
   | { readonly type: 'lost' }
   | { readonly type: 'wake' };
 
-const verdicts = ['staged', 'taken', 'refused', 'incomplete', 'over', 'ended'] as const;
+const moveResults = ['staged', 'taken', 'refused', 'incomplete', 'over', 'ended'] as const;
 
 /** The possible results of a move's commands. */
-export type MoveVerdict = (typeof verdicts)[number];
+export type MoveResult = (typeof moveResults)[number];
 
-export function isOfMove(verdict: ShardVerdict['verdict'] | undefined): verdict is MoveVerdict {
-  return verdicts.includes(verdict as MoveVerdict);
+export function isMoveResult(verdict: ShardVerdict['verdict'] | undefined): verdict is MoveResult {
+  return moveResults.includes(verdict as MoveResult);
 }
 
 export const moveMachine = setup({

@@ -35,8 +35,8 @@ export async function moveShards<C>(
 ): Promise<void> {
   const { codec = jsonShardCodec as ShardCodec<C, unknown>, signal } = options;
   const { clock = systemClock() } = options;
-  const answer = await from.execute(codec.order({ order: 'begin', first, last, to }));
-  const begun = codec.readAnswer(answer) as ShardVerdict | undefined;
+  const result = await from.execute(codec.order({ order: 'begin', first, last, to }));
+  const begun = codec.readAnswer(result) as ShardVerdict | undefined;
   if (begun?.verdict !== 'begun') {
     throw new Error(begun?.verdict === 'notBegun' ? begun.reason : 'this group is not sharded');
   }
@@ -47,8 +47,8 @@ export async function moveShards<C>(
       await new Promise<void>((resolve) => void clock.schedule(pollMs, resolve));
       continue;
     }
-    const isHere = owned.some((shards) => shards.first <= first && first <= shards.last);
-    if (isHere) throw new Error(`group ${to} rejected shards ${first} to ${last}`);
+    const isStillOwned = owned.some((shards) => shards.first <= first && first <= shards.last);
+    if (isStillOwned) throw new Error(`group ${to} rejected shards ${first} to ${last}`);
     return;
   }
 }

@@ -20,8 +20,11 @@ const options = {
 beforeAll(async () => {
   for (const group of ['west', 'east']) {
     const isFirst = group === 'west';
-    const make = () => sharded(shardableKvStateMachine(), { ...options, group, isFirst });
-    groups.set(group, await createCluster({ servers: 3, stateMachine: make, codec: bytesCodec }));
+    const createMachine = () => sharded(shardableKvStateMachine(), { ...options, group, isFirst });
+    groups.set(
+      group,
+      await createCluster({ servers: 3, stateMachine: createMachine, codec: bytesCodec }),
+    );
   }
 });
 afterAll(async () => {
@@ -32,23 +35,23 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (reply: Uint8Array) => new TextDecoder().decode(reply);
 
 /** Sends a command like a Redis Cluster client: follows MOVED and retries on TRYAGAIN. */
-async function ask(command: Uint8Array, first = 'west'): Promise<string> {
-  for (let at = first; ; ) {
-    const reply = text(await groups.get(at)!.execute(command));
-    if (reply.startsWith('-MOVED')) at = reply.split(' ')[2]!;
+async function send(command: Uint8Array, first = 'west'): Promise<string> {
+  for (let group = first; ; ) {
+    const reply = text(await groups.get(group)!.execute(command));
+    if (reply.startsWith('-MOVED')) group = reply.split(' ')[2]!;
     else if (!reply.startsWith('-TRYAGAIN')) return reply;
   }
 }
 
 it('neither loses nor duplicates a write', async () => {
-  const keys = Array.from({ length: 200 }, (_, number) => bytes(`key ${number}`));
+  const keys = Array.from({ length: 200 }, (_, keyIndex) => bytes(`key ${keyIndex}`));
   const counts = keys.map(() => 0);
-  let isOver = false;
+  let isStopped = false;
   const clients = Array.from({ length: 8 }, async (_, client) => {
-    for (let turn = client; !isOver; turn += 8) {
-      const number = turn % keys.length;
-      const reply = await ask(encodeCommand(operation.increment, 0, keys[number]!, bytes('1')));
-      counts[number]!++;
+    for (let round = client; !isStopped; round += 8) {
+      const keyIndex = round % keys.length;
+      const reply = await send(encodeCommand(operation.increment, 0, keys[keyIndex]!, bytes('1')));
+      counts[keyIndex]!++;
       expect(reply).toMatch(/^:/u);
     }
   });
@@ -64,11 +67,11 @@ it('neither loses nor duplicates a write', async () => {
     });
     await Promise.all(parts);
   }
-  isOver = true;
+  isStopped = true;
   await Promise.all(clients);
-  for (const [number, key] of keys.entries()) {
-    expect(await ask(encodeCommand(operation.get, 0, key))).toBe(
-      counts[number] === 0 ? '_' : `$${counts[number]}`,
+  for (const [keyIndex, key] of keys.entries()) {
+    expect(await send(encodeCommand(operation.get, 0, key))).toBe(
+      counts[keyIndex] === 0 ? '_' : `$${counts[keyIndex]}`,
     );
   }
 });

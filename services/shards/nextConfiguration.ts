@@ -3,16 +3,16 @@
  * every server computes the same plan.
  */
 
-import { ownersAnew } from './planning/ownersAnew.js';
+import { recoverOwners } from './planning/ownersAnew.js';
 import {
   addressesOf,
-  isLost,
+  isGroupLost,
   isMember,
   type ShardConfiguration,
   type ShardGroups,
   unplanned,
 } from './shardConfiguration.js';
-import { divided, isOwnedBy, reassigned, type Shards } from './shardRanges.js';
+import { balanceShards, isOwnedBy, reassignRange, type Shards } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export type ShardsEvent =
@@ -46,112 +46,123 @@ type Change = Partial<ShardConfiguration>;
 export function nextConfiguration(
   latest: ShardConfiguration,
   event: ShardsEvent,
-  count: number,
+  shardCount: number,
 ): ShardConfiguration {
-  const change = { passedOnBy: undefined, ...changeBy(latest, event, count) };
+  const change = { passedOnBy: undefined, ...changeForEvent(latest, event, shardCount) };
   const changed = { ...latest, ...change, number: latest.number + 1 };
   // Omit empty optional fields, to keep plans short.
-  const said = Object.entries(changed).filter(
-    ([name, value]) => name in unplanned || isSaid(value),
+  const fields = Object.entries(changed).filter(
+    ([name, value]) => name in unplanned || isNonEmpty(value),
   );
-  return Object.fromEntries(said) as unknown as ShardConfiguration;
+  return Object.fromEntries(fields) as unknown as ShardConfiguration;
 }
 
-function isSaid(value: unknown): boolean {
+function isNonEmpty(value: unknown): boolean {
   return value !== undefined && (typeof value !== 'object' || Object.keys(value!).length > 0);
 }
 
-function changeBy(latest: ShardConfiguration, event: ShardsEvent, count: number): Change {
+function changeForEvent(
+  latest: ShardConfiguration,
+  event: ShardsEvent,
+  shardCount: number,
+): Change {
   switch (event.type) {
     case 'join':
-      return joined(latest, event, count);
+      return applyJoin(latest, event, shardCount);
     case 'leave':
-      return left(latest, event, count);
+      return applyLeave(latest, event, shardCount);
     case 'move':
-      return moved(latest, event, count);
+      return applyMove(latest, event, shardCount);
     case 'locate':
-      return located(latest, event);
+      return applyLocate(latest, event);
     case 'lose':
-      return lost(latest, event, count);
+      return applyLose(latest, event, shardCount);
     case 'found':
-      return found(latest, event);
+      return applyFound(latest, event);
     case 'emptied':
-      return emptied(latest, event);
+      return applyEmptied(latest, event);
     default:
-      return learned(latest, event, count);
+      return applyLearn(latest, event, shardCount);
   }
 }
 
-function joined(latest: ShardConfiguration, event: EventOf<'join'>, count: number): Change {
+function applyJoin(latest: ShardConfiguration, event: EventOf<'join'>, shardCount: number): Change {
   const names = Object.keys(event.groups);
   if (names.length === 0) throw new TypeError('join: name a group at least');
-  const twice = names.find((name) => Object.hasOwn(latest.groups, name));
-  if (twice !== undefined) throw new Error(`${twice} has joined already`);
-  const gone = names.find((name) => isLost(latest, name));
-  if (gone !== undefined) {
-    throw new Error(`${gone} was given up as lost: join with another name and no data`);
+  const duplicate = names.find((name) => Object.hasOwn(latest.groups, name));
+  if (duplicate !== undefined) throw new Error(`${duplicate} has joined already`);
+  const lostName = names.find((name) => isGroupLost(latest, name));
+  if (lostName !== undefined) {
+    throw new Error(`${lostName} was given up as lost: join with another name and no data`);
   }
   const groups = { ...latest.groups, ...event.groups };
-  const all = Object.keys(groups);
-  if (all.length > groupsMax) throw new RangeError(`there may be at most ${groupsMax} groups`);
+  const allNames = Object.keys(groups);
+  if (allNames.length > groupsMax) throw new RangeError(`there may be at most ${groupsMax} groups`);
   const leaving = except(latest.leaving, names);
-  return { groups, leaving, ranges: divided(latest.ranges, all, count) };
+  return { groups, leaving, ranges: balanceShards(latest.ranges, allNames, shardCount) };
 }
 
-function left(latest: ShardConfiguration, event: EventOf<'leave'>, count: number): Change {
-  assertNamed('leave', event.groups, latest.groups);
+function applyLeave(
+  latest: ShardConfiguration,
+  event: EventOf<'leave'>,
+  shardCount: number,
+): Change {
+  assertKnownGroups('leave', event.groups, latest.groups);
   const { planner } = latest;
   const groups = except(latest.groups, event.groups);
-  const [heir] = Object.keys(groups);
-  const isPassedOn = planner !== undefined && event.groups.includes(planner);
-  if (isPassedOn && heir === undefined) {
+  const [successor] = Object.keys(groups);
+  const isPlannerLeaving = planner !== undefined && event.groups.includes(planner);
+  if (isPlannerLeaving && successor === undefined) {
     throw new Error(`${planner} cannot leave: no group would be left`);
   }
-  const gone = Object.entries(latest.groups).filter(([name]) => !Object.hasOwn(groups, name));
+  const departing = Object.entries(latest.groups).filter(([name]) => !Object.hasOwn(groups, name));
   // A standalone controller never learns that a group is drained, so cap the list.
-  const most = planner === undefined ? groupsMax : Number.POSITIVE_INFINITY;
+  const leavingMax = planner === undefined ? groupsMax : Number.POSITIVE_INFINITY;
   const leaving = Object.fromEntries(
-    [...Object.entries(latest.leaving ?? {}), ...gone].slice(-most),
+    [...Object.entries(latest.leaving ?? {}), ...departing].slice(-leavingMax),
   );
-  const ranges = divided(latest.ranges, Object.keys(groups), count);
-  return { groups, leaving, ranges, ...(isPassedOn ? passedOn(latest, heir!) : {}) };
+  const ranges = balanceShards(latest.ranges, Object.keys(groups), shardCount);
+  return { groups, leaving, ranges, ...(isPlannerLeaving ? handOver(latest, successor!) : {}) };
 }
 
 /** Hands the planner role to a successor, which knows every configuration so far. */
-function passedOn({ planner, takeovers = [], number }: ShardConfiguration, heir: string): Change {
-  return { planner: heir, passedOnBy: planner, takeovers: [...takeovers, number] };
+function handOver(
+  { planner, takeovers = [], number }: ShardConfiguration,
+  successor: string,
+): Change {
+  return { planner: successor, passedOnBy: planner, takeovers: [...takeovers, number] };
 }
 
-function moved(latest: ShardConfiguration, event: EventOf<'move'>, count: number): Change {
+function applyMove(latest: ShardConfiguration, event: EventOf<'move'>, shardCount: number): Change {
   const { first, last, group } = event;
-  assertNamed('move', [group], latest.groups);
+  assertKnownGroups('move', [group], latest.groups);
   const isRange = [first, last].every(Number.isSafeInteger) && 0 <= first && first <= last;
-  if (!isRange || last >= count) {
-    throw new RangeError(`${first} to ${last}: shards are numbered from 0 to ${count - 1}`);
+  if (!isRange || last >= shardCount) {
+    throw new RangeError(`${first} to ${last}: shards are numbered from 0 to ${shardCount - 1}`);
   }
   if (isOwnedBy(latest.ranges, { first, last, group })) {
-    const what = first === last ? `shard ${first} is` : `shards ${first} to ${last} are`;
-    throw new Error(`${what} already assigned to ${group}`);
+    const subject = first === last ? `shard ${first} is` : `shards ${first} to ${last} are`;
+    throw new Error(`${subject} already assigned to ${group}`);
   }
-  return { ranges: reassigned(latest.ranges, { first, last, group }) };
+  return { ranges: reassignRange(latest.ranges, { first, last, group }) };
 }
 
-function located(latest: ShardConfiguration, event: EventOf<'locate'>): Change {
-  const known = { ...latest.leaving, ...latest.groups };
-  assertNamed('locate', Object.keys(event.groups), known);
-  const isNews = Object.entries(event.groups).some(
-    ([name, servers]) => String(known[name]) !== String(servers),
+function applyLocate(latest: ShardConfiguration, event: EventOf<'locate'>): Change {
+  const members = { ...latest.leaving, ...latest.groups };
+  assertKnownGroups('locate', Object.keys(event.groups), members);
+  const isChanged = Object.entries(event.groups).some(
+    ([name, servers]) => String(members[name]) !== String(servers),
   );
-  if (!isNews) throw new Error('locate: the addresses are unchanged');
-  const over = (groups: ShardGroups = {}) =>
+  if (!isChanged) throw new Error('locate: the addresses are unchanged');
+  const withNewAddresses = (groups: ShardGroups = {}) =>
     Object.fromEntries(
       Object.entries(groups).map(([name, servers]) => [name, event.groups[name] ?? servers]),
     );
-  return { groups: over(latest.groups), leaving: over(latest.leaving) };
+  return { groups: withNewAddresses(latest.groups), leaving: withNewAddresses(latest.leaving) };
 }
 
-function lost(latest: ShardConfiguration, event: EventOf<'lose'>, count: number): Change {
-  assertNamed('lose', event.groups, { ...latest.leaving, ...latest.groups });
+function applyLose(latest: ShardConfiguration, event: EventOf<'lose'>, shardCount: number): Change {
+  assertKnownGroups('lose', event.groups, { ...latest.leaving, ...latest.groups });
   const groups = except(latest.groups, event.groups);
   const names = Object.keys(groups);
   if (names.length === 0) throw new Error('lose: no group would be left');
@@ -160,56 +171,61 @@ function lost(latest: ShardConfiguration, event: EventOf<'lose'>, count: number)
     leaving: except(latest.leaving, event.groups),
     lost: { ...latest.lost, ...addressesIn(latest, event.groups) },
     seeking: latest.number + 1,
-    ranges: divided(latest.ranges, names, count),
+    ranges: balanceShards(latest.ranges, names, shardCount),
   };
 }
 
-function found(latest: ShardConfiguration, event: EventOf<'found'>): Change {
+function applyFound(latest: ShardConfiguration, event: EventOf<'found'>): Change {
   const { seeking, groups, leaving } = latest;
   if (seeking === undefined || seeking !== event.seeking)
     throw new Error('found: no such recovery is in progress');
-  const silent = Object.keys({ ...groups, ...leaving }).find(
+  const unreported = Object.keys({ ...groups, ...leaving }).find(
     (name) => !Object.hasOwn(event.has, name),
   );
-  if (silent !== undefined) throw new Error(`found: ${silent} has not reported its shards`);
+  if (unreported !== undefined) throw new Error(`found: ${unreported} has not reported its shards`);
   return {
     seeking: undefined,
-    anew: { number: latest.number + 1, ranges: ownersAnew(latest, event.has) },
+    anew: { number: latest.number + 1, ranges: recoverOwners(latest, event.has) },
   };
 }
 
-function emptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Change {
-  assertNamed('emptied', event.groups, latest.leaving ?? {});
-  const times = event.groups.map((name) => [name, (latest.emptied?.[name] ?? 0) + 1]);
+function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Change {
+  assertKnownGroups('emptied', event.groups, latest.leaving ?? {});
+  const incarnations = event.groups.map((name) => [name, (latest.emptied?.[name] ?? 0) + 1]);
   const { anew } = latest;
   // A new group that joins under the same name must not inherit these shards.
   const ranges = anew?.ranges.filter(({ group }) => !event.groups.includes(group));
   return {
     leaving: except(latest.leaving, event.groups),
-    emptied: { ...latest.emptied, ...Object.fromEntries(times) },
+    emptied: { ...latest.emptied, ...Object.fromEntries(incarnations) },
     anew: ranges === undefined ? undefined : { ...anew!, ranges },
   };
 }
 
 /** Adds the groups that the successor did not know. Later queries reveal which shards they own. */
-function learned(latest: ShardConfiguration, event: EventOf<'learn'>, count: number): Change {
-  const { configuration: before } = event;
+function applyLearn(
+  latest: ShardConfiguration,
+  event: EventOf<'learn'>,
+  shardCount: number,
+): Change {
+  const { configuration: missed } = event;
   const { takeovers = [], groups, leaving, lost } = latest;
-  const place = before.takeovers?.length ?? 0;
-  const known = takeovers[place];
-  if (known === undefined || known >= before.number)
+  const takeoverIndex = missed.takeovers?.length ?? 0;
+  const lastKnownNumber = takeovers[takeoverIndex];
+  if (lastKnownNumber === undefined || lastKnownNumber >= missed.number)
     throw new Error('learn: the configuration is already known');
   const isNew = ([name]: readonly [string, unknown]) =>
-    !isMember(latest, name) && !isLost(latest, name);
-  const only = (more: ShardGroups = {}) => Object.fromEntries(Object.entries(more).filter(isNew));
-  const all = { ...groups, ...only(before.groups) };
+    !isMember(latest, name) && !isGroupLost(latest, name);
+  const onlyNew = (candidates: ShardGroups = {}) =>
+    Object.fromEntries(Object.entries(candidates).filter(isNew));
+  const allGroups = { ...groups, ...onlyNew(missed.groups) };
   return {
-    groups: all,
-    leaving: { ...leaving, ...only(before.leaving) },
-    lost: { ...lost, ...before.lost },
-    emptied: { ...latest.emptied, ...before.emptied },
-    takeovers: takeovers.with(place, before.number),
-    ranges: divided(latest.ranges, Object.keys(all), count),
+    groups: allGroups,
+    leaving: { ...leaving, ...onlyNew(missed.leaving) },
+    lost: { ...lost, ...missed.lost },
+    emptied: { ...latest.emptied, ...missed.emptied },
+    takeovers: takeovers.with(takeoverIndex, missed.number),
+    ranges: balanceShards(latest.ranges, Object.keys(allGroups), shardCount),
   };
 }
 
@@ -221,10 +237,10 @@ function except(groups: ShardGroups = {}, names: readonly string[]): ShardGroups
   return Object.fromEntries(Object.entries(groups).filter(([name]) => !names.includes(name)));
 }
 
-function assertNamed(what: string, names: readonly string[], groups: ShardGroups): void {
-  if (names.length === 0) throw new TypeError(`${what}: name a group at least`);
+function assertKnownGroups(eventType: string, names: readonly string[], groups: ShardGroups): void {
+  if (names.length === 0) throw new TypeError(`${eventType}: name a group at least`);
   const unknown = names.find((name) => !Object.hasOwn(groups, name));
   if (unknown === undefined) return;
-  const known = Object.keys(groups).join(', ') || 'none';
-  throw new Error(`${unknown} is no group here; these are: ${known}`);
+  const knownNames = Object.keys(groups).join(', ') || 'none';
+  throw new Error(`${unknown} is no group here; these are: ${knownNames}`);
 }

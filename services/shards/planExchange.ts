@@ -17,7 +17,7 @@ export interface ShardNeighbours<C> {
   execute(group: string, command: C): Promise<unknown>;
 }
 
-export interface PlanTalkOptions<C> {
+export interface PlanExchangeOptions<C> {
   readonly office: Office<C>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
@@ -25,10 +25,10 @@ export interface PlanTalkOptions<C> {
   readonly plan: () => ShardConfiguration;
 }
 
-export class PlanTalk<C> {
-  readonly #options: PlanTalkOptions<C>;
+export class PlanExchange<C> {
+  readonly #options: PlanExchangeOptions<C>;
 
-  constructor(options: PlanTalkOptions<C>) {
+  constructor(options: PlanExchangeOptions<C>) {
     this.#options = options;
   }
 
@@ -37,35 +37,35 @@ export class PlanTalk<C> {
    * plan. The status is undefined if the group did not respond or has a different plan. In the
    * latter case, that plan is proposed to this group's log.
    */
-  tell(group: string, heard: (status?: ShardStatus) => void): void {
+  sendPlan(group: string, onStatus: (status?: ShardStatus) => void): void {
     const { neighbours, codec, plan } = this.#options;
     const configuration = plan();
-    const answered = (answer: unknown) => {
-      const verdict = codec.readAnswer(answer) as ShardVerdict | undefined;
-      if (verdict?.verdict !== 'followed') return heard();
-      const { status } = verdict;
-      const isSame =
-        !replaces(status.plan, configuration) && !this.#objects(status.plan, configuration);
-      if (isSame) return heard(status);
-      this.#hear(status.plan);
-      heard();
+    const onResult = (result: unknown) => {
+      const response = codec.readAnswer(result) as ShardVerdict | undefined;
+      if (response?.verdict !== 'followed') return onStatus();
+      const { status } = response;
+      const isAdopted =
+        !replaces(status.plan, configuration) && !this.#rejectsTakeover(status.plan, configuration);
+      if (isAdopted) return onStatus(status);
+      this.#mergePlan(status.plan);
+      onStatus();
     };
     neighbours
       .execute(group, codec.order({ order: 'follow', configuration }))
-      .then(answered, () => heard());
+      .then(onResult, () => onStatus());
   }
 
   /** Whether a group kept its pre-takeover plan, because the new planner had missed part of it. */
-  #objects(theirs: ShardConfiguration, ours: ShardConfiguration): boolean {
+  #rejectsTakeover(theirs: ShardConfiguration, ours: ShardConfiguration): boolean {
     return (theirs.takeovers?.length ?? 0) < (ours.takeovers?.length ?? 0);
   }
 
-  #hear(theirs: ShardConfiguration): void {
+  #mergePlan(theirs: ShardConfiguration): void {
     const { office, codec, plan } = this.#options;
     const isNewer = replaces(theirs, plan());
-    const order: ShardOrder = isNewer
+    const command: ShardOrder = isNewer
       ? { order: 'follow', configuration: theirs }
       : { order: 'plan', event: { type: 'learn', configuration: theirs } };
-    office.propose(codec.order(order));
+    office.propose(codec.order(command));
   }
 }

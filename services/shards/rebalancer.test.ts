@@ -5,43 +5,47 @@ import { type ShardedStateMachine, sharded } from './sharded.js';
 import { type Add, shardedCounters } from './shardedCounters.fixture.js';
 import type { ShardOrder } from './shardOrder.js';
 
-it('starts the next moves before the entries that end the previous ones are committed', async () => {
+it('starts the next moves before the entries that end the previous ones commit', async () => {
   const clock = new ManualClock();
   let index = 0;
-  const at = () => ({ index: ++index, term: 1, at: index, random: () => 0 });
+  const nextEntry = () => ({ index: ++index, term: 1, at: index, random: () => 0 });
   // One shard moves at a time.
-  const make = (group: string): ShardedStateMachine<Add, number, { shard: number }, number> =>
+  const createGroup = (
+    group: string,
+  ): ShardedStateMachine<Add, number, { shard: number }, number> =>
     sharded(
       { ...shardedCounters(), fit: ({ first }) => first },
       {
         group,
         isFirst: group === 'west',
-        neighbours: { execute: async (_: string, command: Add) => east.apply(command, at()) },
+        neighbours: {
+          execute: async (_: string, command: Add) => east.apply(command, nextEntry()),
+        },
       },
     );
-  const [west, east] = [make('west'), make('east')];
-  const order = (given: ShardOrder) => jsonShardCodec.order(given) as never;
+  const [west, east] = [createGroup('west'), createGroup('east')];
+  const encode = (controlCommand: ShardOrder) => jsonShardCodec.order(controlCommand) as never;
   for (const event of [
     { type: 'join', groups: { west: [], east: [] } },
     { type: 'move', first: 0, last: 7, group: 'east' },
   ] as const) {
-    west.apply(order({ order: 'plan', event }), at());
+    west.apply(encode({ order: 'plan', event }), nextEntry());
   }
 
   const proposed: string[] = [];
   const leave = west.lead!({
     term: 1,
     clock,
-    propose(command, ended = () => {}) {
-      const given = jsonShardCodec.readOrder(command)!;
-      proposed.push(given.order);
+    propose(command, onSettled = () => {}) {
+      const controlCommand = jsonShardCodec.readOrder(command)!;
+      proposed.push(controlCommand.order);
       // Entries that end a move are never committed in this test.
-      if (given.order === 'end') return;
-      west.apply(command, at());
-      clock.defer(() => ended(true));
+      if (controlCommand.order === 'end') return;
+      west.apply(command, nextEntry());
+      clock.defer(() => onSettled(true));
     },
   });
-  for (let turn = 0; turn < 1_000; turn++) {
+  for (let tick = 0; tick < 1_000; tick++) {
     clock.advance(1);
     await Promise.resolve();
   }

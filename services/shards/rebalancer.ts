@@ -6,20 +6,20 @@ import { type Actor, createActor } from 'xstate';
 import type { Office } from '../../actors/applying/office.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import { type GivingEvent, givingMachine } from './giving.js';
-import { MoveSize } from './moveSize.js';
-import type { PlanTalk } from './planExchange.js';
+import { MoveWindow } from './moveSize.js';
+import type { PlanExchange } from './planExchange.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
 import { overlap, type ShardRange, type Shards, within, without } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
-export interface ShardGiverOptions<C> {
+export interface RebalancerOptions<C> {
   readonly office: Office<C>;
   /** The name of this group. */
   readonly group: string;
   readonly machine: Pick<Shardable<C, unknown>, 'fit'>;
   readonly codec: ShardCodec<C, unknown>;
-  readonly talk: Pick<PlanTalk<C>, 'tell'>;
+  readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
   /** Returns this group's shards and its newest plan. */
   readonly status: () => ShardStatus;
   /** Whether moves may start: the other groups have been sent the current plan. */
@@ -27,172 +27,189 @@ export interface ShardGiverOptions<C> {
 }
 
 /** Exponential backoff after a failed probe or move, in ms. */
-const restMinMs = 200;
-const restMaxMs = 3_000;
+const backoffMinMs = 200;
+const backoffMaxMs = 3_000;
 
 export class ShardGiver<C> {
-  readonly #options: ShardGiverOptions<C>;
-  readonly #givings = new Map<string, Giving<C>>();
+  readonly #options: RebalancerOptions<C>;
+  readonly #streams = new Map<string, MoveStream<C>>();
   /** The flow-control window of each destination. */
-  readonly #sizes = new Map<string, MoveSize>();
+  readonly #windows = new Map<string, MoveWindow>();
   /** Ranges whose `begin` command is proposed but not yet applied. */
-  readonly #begun = new Set<Shards>();
+  readonly #proposed = new Set<Shards>();
 
-  constructor(options: ShardGiverOptions<C>) {
+  constructor(options: RebalancerOptions<C>) {
     this.#options = options;
-    this.look();
+    this.reconcile();
   }
 
   /** Starts the moves that are due. Call after applying a control command or a snapshot. */
-  look(): void {
-    for (const giving of this.#givings.values()) giving.look();
-    const takers = new Set(this.#due().map(({ group }) => group));
-    for (const taker of takers) this.#giveTo(taker);
+  reconcile(): void {
+    for (const stream of this.#streams.values()) stream.reconcile();
+    const destinations = new Set(this.#shardsToMove().map(({ group }) => group));
+    for (const destination of destinations) this.#startStreams(destination);
     // The measurements will be stale by the next rebalance.
-    if (this.#givings.size === 0) this.#sizes.clear();
+    if (this.#streams.size === 0) this.#windows.clear();
   }
 
   /** Starts as many parallel streams to a destination as its window allows. */
-  #giveTo(taker: string): void {
+  #startStreams(destination: string): void {
     const { machine } = this.#options;
-    const size = this.#sizes.get(taker) ?? new MoveSize(machine.fit?.bind(machine));
-    this.#sizes.set(taker, size);
-    for (let place = 0; place < size.atOnce; place++) {
-      const name = `${place} ${taker}`;
-      if (this.#givings.has(name)) continue;
-      const ended = () => this.#givings.delete(name);
-      const next = () =>
-        place < size.atOnce ? this.#due().find(({ group }) => group === taker) : undefined;
-      const options = { ...this.#options, taker, size, next, begun: this.#begun, ended };
-      this.#givings.set(name, new Giving(options));
+    const moveWindow = this.#windows.get(destination) ?? new MoveWindow(machine.fit?.bind(machine));
+    this.#windows.set(destination, moveWindow);
+    for (let streamIndex = 0; streamIndex < moveWindow.concurrency; streamIndex++) {
+      const streamKey = `${streamIndex} ${destination}`;
+      if (this.#streams.has(streamKey)) continue;
+      const onEnded = () => this.#streams.delete(streamKey);
+      const nextShards = () =>
+        streamIndex < moveWindow.concurrency
+          ? this.#shardsToMove().find(({ group }) => group === destination)
+          : undefined;
+      const options = {
+        ...this.#options,
+        destination,
+        moveWindow,
+        nextShards,
+        proposed: this.#proposed,
+        onEnded,
+      };
+      this.#streams.set(streamKey, new MoveStream(options));
     }
   }
 
   /** Reports the destination's decision, before the entry that ends the move is committed. */
-  decided(shards: Shards, isTaken: boolean): void {
-    for (const giving of this.#givings.values()) giving.decided(shards, isTaken);
+  onDecided(shards: Shards, isTaken: boolean): void {
+    for (const stream of this.#streams.values()) stream.onDecided(shards, isTaken);
   }
 
-  leave(): void {
-    for (const giving of this.#givings.values()) giving.stop();
-    this.#givings.clear();
+  stop(): void {
+    for (const stream of this.#streams.values()) stream.stop();
+    this.#streams.clear();
   }
 
   /**
    * The shards that this group owns, that the plan assigns elsewhere, and that are not in flight.
    */
-  #due(): readonly ShardRange[] {
+  #shardsToMove(): readonly ShardRange[] {
     const { group, status, mayBegin } = this.#options;
     const { owned, open, plan } = status();
     if (plan.seeking !== undefined || !mayBegin()) return [];
-    const wanted = plan.ranges.filter((range) => range.group !== group);
-    const due = owned.flatMap((own) => within(wanted, own));
-    return [...open, ...this.#begun].reduce<readonly ShardRange[]>(
+    const assignedElsewhere = plan.ranges.filter((range) => range.group !== group);
+    const due = owned.flatMap((ownedRange) => within(assignedElsewhere, ownedRange));
+    return [...open, ...this.#proposed].reduce<readonly ShardRange[]>(
       (rest, shards) => without(rest, shards),
       due,
     );
   }
 }
 
-interface GivingOptions<C> extends ShardGiverOptions<C> {
-  readonly taker: string;
-  readonly size: MoveSize;
+interface MoveStreamOptions<C> extends RebalancerOptions<C> {
+  readonly destination: string;
+  readonly moveWindow: MoveWindow;
   /** Returns the next shards for the destination, or undefined if none are due or allowed. */
-  readonly next: () => ShardRange | undefined;
-  readonly begun: Set<Shards>;
-  readonly ended: () => void;
+  readonly nextShards: () => ShardRange | undefined;
+  readonly proposed: Set<Shards>;
+  readonly onEnded: () => void;
 }
 
-interface Moving {
+interface MoveInFlight {
   readonly shards: Shards;
-  readonly sinceMs: number;
+  readonly startMs: number;
   readonly commitMs: number;
 }
 
 /** A sequence of moves to one destination. */
-class Giving<C> {
-  readonly #options: GivingOptions<C>;
+class MoveStream<C> {
+  readonly #options: MoveStreamOptions<C>;
   readonly #actor: Actor<typeof givingMachine>;
   /** The move in flight, with its start time and the commit latency of its `begin` entry. */
-  #moving: Moving | undefined;
-  #restMs = restMinMs;
-  #cancel: Cancel | undefined;
+  #inFlight: MoveInFlight | undefined;
+  #backoffMs = backoffMinMs;
+  #cancelBackoff: Cancel | undefined;
   #isStopped = false;
 
-  constructor(options: GivingOptions<C>) {
+  constructor(options: MoveStreamOptions<C>) {
     this.#options = options;
     const { clock } = options.office;
     // Defer effects, so that nothing is sent while an entry is applied or the chart is in a step.
-    const soon = (run: () => void) => () => clock.defer(() => this.#isStopped || run());
+    const deferred = (run: () => void) => () => clock.defer(() => this.#isStopped || run());
     this.#actor = createActor(
       givingMachine.provide({
         actions: {
-          ask: soon(() => this.#ask()),
-          begin: soon(() => this.#begin()),
+          ask: deferred(() => this.#probe()),
+          begin: deferred(() => this.#begin()),
           rest: () => {
-            this.#cancel = clock.schedule(this.#restMs, () => this.#send('wake'));
-            this.#restMs = Math.min(2 * this.#restMs, restMaxMs);
+            this.#cancelBackoff = clock.schedule(this.#backoffMs, () => this.#send('wake'));
+            this.#backoffMs = Math.min(2 * this.#backoffMs, backoffMaxMs);
           },
         },
       }),
     );
-    this.#actor.subscribe({ complete: options.ended });
+    this.#actor.subscribe({ complete: options.onEnded });
     this.#actor.start();
   }
 
   /** Checks whether the move in flight has ended. */
-  look(): void {
-    const moving = this.#moving;
-    if (moving === undefined) return;
+  reconcile(): void {
+    const inFlight = this.#inFlight;
+    if (inFlight === undefined) return;
     const { owned, open } = this.#options.status();
-    if (open.some((move) => overlap(move, moving.shards))) return;
-    this.#ended(moving, !owned.some((own) => overlap(own, moving.shards)));
+    if (open.some((move) => overlap(move, inFlight.shards))) return;
+    this.#finishMove(inFlight, !owned.some((ownedRange) => overlap(ownedRange, inFlight.shards)));
   }
 
   /** Lets the next move start while the entry that ends this one is being committed. */
-  decided(shards: Shards, isTaken: boolean): void {
-    const moving = this.#moving;
-    if (moving === undefined || !overlap(moving.shards, shards)) return;
-    this.#ended(moving, isTaken);
+  onDecided(shards: Shards, isTaken: boolean): void {
+    const inFlight = this.#inFlight;
+    if (inFlight === undefined || !overlap(inFlight.shards, shards)) return;
+    this.#finishMove(inFlight, isTaken);
   }
 
-  #ended({ sinceMs, commitMs }: Moving, isTaken: boolean): void {
-    this.#moving = undefined;
+  #finishMove({ startMs, commitMs }: MoveInFlight, isTaken: boolean): void {
+    this.#inFlight = undefined;
     if (!isTaken) return this.#send('refused');
-    const { size, office } = this.#options;
-    size.took(office.clock.monotonicMs() - sinceMs, commitMs);
-    this.#restMs = restMinMs;
+    const { moveWindow, office } = this.#options;
+    moveWindow.recordMove(office.clock.monotonicMs() - startMs, commitMs);
+    this.#backoffMs = backoffMinMs;
     this.#send('taken');
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancel?.();
+    this.#cancelBackoff?.();
     this.#actor.stop();
   }
 
-  #ask(): void {
-    const { talk, taker, size, office } = this.#options;
-    const askedMs = office.clock.monotonicMs();
-    talk.tell(taker, (status) => {
+  #probe(): void {
+    const { exchange, destination, moveWindow, office } = this.#options;
+    const sentMs = office.clock.monotonicMs();
+    exchange.sendPlan(destination, (status) => {
       if (status === undefined) return this.#send('silent');
-      size.answered(office.clock.monotonicMs() - askedMs);
+      moveWindow.recordResponse(office.clock.monotonicMs() - sentMs);
       this.#send('alive');
     });
   }
 
   #begin(): void {
-    const { next, taker: to, office, codec, begun, status, size } = this.#options;
-    const due = next();
+    const {
+      nextShards,
+      destination: to,
+      office,
+      codec,
+      proposed,
+      status,
+      moveWindow,
+    } = this.#options;
+    const due = nextShards();
     if (due === undefined) return this.#send('nothingDue');
-    const shards = size.firstOf(due);
-    begun.add(shards);
-    const askedMs = office.clock.monotonicMs();
+    const shards = moveWindow.nextRange(due);
+    proposed.add(shards);
+    const sentMs = office.clock.monotonicMs();
     office.propose(codec.order({ order: 'begin', ...shards, to }), () => {
-      begun.delete(shards);
+      proposed.delete(shards);
       const isOpen = status().open.some((move) => overlap(move, shards) && move.to === to);
-      const sinceMs = office.clock.monotonicMs();
-      if (isOpen) this.#moving = { shards, sinceMs, commitMs: sinceMs - askedMs };
+      const startMs = office.clock.monotonicMs();
+      if (isOpen) this.#inFlight = { shards, startMs, commitMs: startMs - sentMs };
       this.#send(isOpen ? 'begun' : 'notBegun');
     });
   }

@@ -2,7 +2,7 @@
  * The destination's state for incoming moves: staged chunks and decisions. A decision is kept until
  * the source's low watermark passes it, which makes late and duplicate commands harmless.
  */
-import type { OrderOf, ShardVerdict } from './shardOrder.js';
+import type { ShardOrderOf, ShardVerdict } from './shardOrder.js';
 
 /** The incoming moves from one source group. */
 interface Source {
@@ -11,11 +11,11 @@ interface Source {
   /** Low watermark: moves with lower ids have ended. */
   floor: number;
   readonly decided: Map<number, 'taken' | 'refused'>;
-  readonly staged: Map<number, Staged>;
+  readonly staged: Map<number, StagedAttempt>;
 }
 
 /** The chunks that one attempt of a move has staged, by chunk index. */
-interface Staged {
+interface StagedAttempt {
   readonly attempt: number;
   readonly pieces: Map<number, Uint8Array>;
 }
@@ -39,7 +39,11 @@ export class ShardArrivals {
   constructor(packed: readonly PackedArrivals[]) {
     for (const { group, life = 0, floor, decided, staged } of packed) {
       const pieces = staged.map(
-        (one) => [one.move, { attempt: one.attempt, pieces: new Map(one.pieces) }] as const,
+        (stagedMove) =>
+          [
+            stagedMove.move,
+            { attempt: stagedMove.attempt, pieces: new Map(stagedMove.pieces) },
+          ] as const,
       );
       const source = { life, floor, decided: new Map(decided), staged: new Map(pieces) };
       this.#sources.set(group, source);
@@ -61,31 +65,35 @@ export class ShardArrivals {
   }
 
   /** Stores a chunk, unless the move is decided or a later attempt has superseded this one. */
-  stage(order: OrderOf<'stage'>): ShardVerdict {
-    const { move, attempt, place, bytes } = order;
-    const source = this.#sourceOf(order);
+  stage(command: ShardOrderOf<'stage'>): ShardVerdict {
+    const { move, attempt, place, bytes } = command;
+    const source = this.#sourceOf(command);
     if (source === undefined) return { verdict: 'over' };
     const decided = source.decided.get(move);
     if (decided !== undefined) return { verdict: decided };
     const staged = source.staged.get(move);
     if (staged !== undefined && attempt < staged.attempt) return { verdict: 'over' };
-    const isNext = staged?.attempt === attempt;
-    const pieces = isNext ? staged.pieces : new Map<number, Uint8Array>();
+    const isSameAttempt = staged?.attempt === attempt;
+    const pieces = isSameAttempt ? staged.pieces : new Map<number, Uint8Array>();
     source.staged.set(move, { attempt, pieces: pieces.set(place, bytes) });
     return { verdict: 'staged' };
   }
 
   /** Decides a move, at most once. `take` installs the chunks and returns whether it accepted. */
-  decide(order: OrderOf<'decide'>, take: (pieces: Iterable<Uint8Array>) => boolean): ShardVerdict {
-    const { move, attempt, pieces, bytes } = order;
-    const source = this.#sourceOf(order);
+  decide(
+    command: ShardOrderOf<'decide'>,
+    take: (pieces: Iterable<Uint8Array>) => boolean,
+  ): ShardVerdict {
+    const { move, attempt, pieces, bytes } = command;
+    const source = this.#sourceOf(command);
     if (source === undefined) return { verdict: 'over' };
-    const before = source.decided.get(move);
-    if (before !== undefined) return { verdict: before };
+    const decision = source.decided.get(move);
+    if (decision !== undefined) return { verdict: decision };
     const staged = source.staged.get(move);
-    const earlier = staged?.attempt === attempt ? staged.pieces : new Map<number, Uint8Array>();
-    if (earlier.size !== pieces - 1) return { verdict: 'incomplete' };
-    const verdict = take([...earlier.values(), bytes]) ? 'taken' : 'refused';
+    const stagedChunks =
+      staged?.attempt === attempt ? staged.pieces : new Map<number, Uint8Array>();
+    if (stagedChunks.size !== pieces - 1) return { verdict: 'incomplete' };
+    const verdict = take([...stagedChunks.values(), bytes]) ? 'taken' : 'refused';
     source.decided.set(move, verdict);
     source.staged.delete(move);
     return { verdict };
@@ -100,18 +108,20 @@ export class ShardArrivals {
    * Returns the state for the command's source, after advancing its low watermark. Returns
    * undefined if the move has ended or belongs to an earlier incarnation.
    */
-  #sourceOf({ from, life = 0, move, floor }: OrderOf<'stage' | 'decide'>): Source | undefined {
-    const known = this.#sources.get(from);
-    if (known !== undefined && life < known.life) return undefined;
-    const isKnown = known !== undefined && life === known.life;
-    const source = isKnown ? known : { life, floor: 0, decided: new Map(), staged: new Map() };
-    if (!isKnown) this.#sources.set(from, source);
-    if (floor > source.floor) endBefore(source, floor);
+  #sourceOf({ from, life = 0, move, floor }: ShardOrderOf<'stage' | 'decide'>): Source | undefined {
+    const existing = this.#sources.get(from);
+    if (existing !== undefined && life < existing.life) return undefined;
+    const isSameIncarnation = existing !== undefined && life === existing.life;
+    const source = isSameIncarnation
+      ? existing
+      : { life, floor: 0, decided: new Map(), staged: new Map() };
+    if (!isSameIncarnation) this.#sources.set(from, source);
+    if (floor > source.floor) advanceLowWatermark(source, floor);
     return move < source.floor ? undefined : source;
   }
 }
 
-function endBefore(source: Source, floor: number): void {
+function advanceLowWatermark(source: Source, floor: number): void {
   source.floor = floor;
   for (const moves of [source.decided, source.staged]) {
     for (const move of moves.keys()) if (move < floor) moves.delete(move);

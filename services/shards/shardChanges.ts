@@ -13,32 +13,35 @@ export interface ShardReading {
 
 export class ShardChanges {
   /** For each shard, the index of the last entry that changed it. */
-  readonly #changed: Float64Array;
+  readonly #lastChangeIndexes: Float64Array;
   /** Changes before this log index are not tracked. */
-  #since = Number.POSITIVE_INFINITY;
-  #index = 0;
+  #firstTrackedIndex = Number.POSITIVE_INFINITY;
+  #currentIndex = 0;
 
   constructor(shardCount: number) {
-    this.#changed = new Float64Array(shardCount);
+    this.#lastChangeIndexes = new Float64Array(shardCount);
   }
 
   /** Attributes subsequent changes to the entry at `index`. */
-  begin(index: number): void {
-    this.#index = index;
-    if (index < this.#since) this.#since = index;
+  beginEntry(index: number): void {
+    this.#currentIndex = index;
+    if (index < this.#firstTrackedIndex) this.#firstTrackedIndex = index;
   }
 
-  note(shards: readonly number[] | 'all'): void {
-    if (shards === 'all') this.#changed.fill(this.#index);
-    else for (const shard of shards) this.#changed[shard] = this.#index;
+  markChanged(shards: readonly number[] | 'all'): void {
+    if (shards === 'all') this.#lastChangeIndexes.fill(this.#currentIndex);
+    else for (const shard of shards) this.#lastChangeIndexes[shard] = this.#currentIndex;
   }
 
-  noteRange({ first, last }: Shards): void {
-    this.#changed.fill(this.#index, first, last + 1);
+  markRangeChanged({ first, last }: Shards): void {
+    this.#lastChangeIndexes.fill(this.#currentIndex, first, last + 1);
   }
 
   /** Whether the shards are certainly unchanged since the read. */
-  isSame({ index, shards }: ShardReading): boolean {
-    return index >= this.#since && shards.every((shard) => this.#changed[shard]! <= index);
+  isUnchanged({ index, shards }: ShardReading): boolean {
+    return (
+      index >= this.#firstTrackedIndex &&
+      shards.every((shard) => this.#lastChangeIndexes[shard]! <= index)
+    );
   }
 }

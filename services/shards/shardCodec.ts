@@ -1,7 +1,13 @@
 /** The encoding of sharding's control commands and their results. */
 import { jsonTransactionCodec, type TransactionCodec } from '../transactions/transactionCodec.js';
 import { jsonReadingsCodec, type ReadingsCodec } from './readingsCodec.js';
-import { bringsBytes, bytesOf, type ShardOrder, type ShardVerdict, textOf } from './shardOrder.js';
+import {
+  carriesChunk,
+  fromBase64,
+  type ShardOrder,
+  type ShardVerdict,
+  toBase64,
+} from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /**
@@ -23,23 +29,23 @@ export interface ShardCodec<C, R> {
   readonly readings?: ReadingsCodec<C, R> | undefined;
 }
 
-interface Marked {
+interface ShardEnvelope {
   readonly '@shards'?: ShardOrder | 'status';
 }
 
 /** The codec for JSON commands and results. */
 export const jsonShardCodec: ShardCodec<unknown, unknown> = {
   order: (order) => ({
-    '@shards': bringsBytes(order) ? { ...order, bytes: textOf(order.bytes) } : order,
+    '@shards': carriesChunk(order) ? { ...order, bytes: toBase64(order.bytes) } : order,
   }),
   readOrder(command) {
-    const order = (command as Marked | null | undefined)?.['@shards'];
+    const order = (command as ShardEnvelope | null | undefined)?.['@shards'];
     if (order === undefined || order === 'status') return undefined;
-    if (!bringsBytes(order)) return order;
-    return { ...order, bytes: bytesOf(order.bytes as unknown as string) };
+    if (!carriesChunk(order)) return order;
+    return { ...order, bytes: fromBase64(order.bytes as unknown as string) };
   },
   statusQuery: { '@shards': 'status' },
-  isStatusQuery: (query) => (query as Marked | null | undefined)?.['@shards'] === 'status',
+  isStatusQuery: (query) => (query as ShardEnvelope | null | undefined)?.['@shards'] === 'status',
   answer: (answer) => answer,
   readAnswer: (answer) => answer as ShardVerdict | ShardStatus,
   transactions: jsonTransactionCodec,

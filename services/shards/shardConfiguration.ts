@@ -49,14 +49,14 @@ export const unplanned: ShardConfiguration = { number: 0, groups: {}, ranges: []
  * new planner's configuration wins only if that planner knows everything that the old one
  * broadcast. If two groups take over concurrently, the greater name wins.
  */
-export function replaces(one: ShardConfiguration, other: ShardConfiguration): boolean {
-  if (one.number === 0 || other.number === 0) return one.number > other.number;
-  const [takeovers = [], before = []] = [one.takeovers, other.takeovers];
-  const known = takeovers[before.length];
-  if (known !== undefined) return known >= other.number;
-  if (takeovers.length < before.length) return false;
-  const [planner = '', rival = ''] = [one.planner, other.planner];
-  return planner === rival ? one.number > other.number : planner > rival;
+export function replaces(candidate: ShardConfiguration, current: ShardConfiguration): boolean {
+  if (candidate.number === 0 || current.number === 0) return candidate.number > current.number;
+  const [takeovers = [], currentTakeovers = []] = [candidate.takeovers, current.takeovers];
+  const lastKnownNumber = takeovers[currentTakeovers.length];
+  if (lastKnownNumber !== undefined) return lastKnownNumber >= current.number;
+  if (takeovers.length < currentTakeovers.length) return false;
+  const [planner = '', currentPlanner = ''] = [candidate.planner, current.planner];
+  return planner === currentPlanner ? candidate.number > current.number : planner > currentPlanner;
 }
 
 /** The addresses of a current, leaving or lost group. Empty for an unknown group. */
@@ -70,6 +70,6 @@ export function isMember({ groups, leaving = {} }: ShardConfiguration, group: st
 }
 
 /** Whether a group has been declared permanently lost. */
-export function isLost({ lost = {} }: ShardConfiguration, group: string): boolean {
+export function isGroupLost({ lost = {} }: ShardConfiguration, group: string): boolean {
   return Object.hasOwn(lost, group);
 }

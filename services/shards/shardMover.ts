@@ -5,13 +5,13 @@
 import { type Actor, createActor } from 'xstate';
 import type { Office } from '../../actors/applying/office.js';
 import type { Cancel } from '../../actors/time/clock.js';
-import { own, ownerOf } from './actorOwner.js';
-import { isOfMove, type MoveEvent, moveMachine } from './move.js';
-import { pieceBytesMax } from './moveSize.js';
+import { getActorOwner, setActorOwner } from './actorOwner.js';
+import { isMoveResult, type MoveEvent, moveMachine } from './move.js';
+import { chunkBytesMax } from './moveSize.js';
 import type { ShardNeighbours } from './planExchange.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
-import { isLost } from './shardConfiguration.js';
+import { isGroupLost } from './shardConfiguration.js';
 import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { Shards } from './shardRanges.js';
 import type { OpenMove } from './shardStatus.js';
@@ -27,117 +27,120 @@ export interface ShardMoverOptions<C> {
   /** Returns the current shard table, which restoring a snapshot replaces. */
   readonly table: () => Pick<ShardTable, 'open' | 'floor' | 'plan'>;
   /** Whether a transaction has locked any of the shards, which may then still change. */
-  readonly isHeld: (shards: Shards) => boolean;
+  readonly isLocked: (shards: Shards) => boolean;
   /** Called when the destination has decided, before the entry that ends the move is committed. */
-  readonly decided: (shards: Shards, isTaken: boolean) => void;
+  readonly onDecided: (shards: Shards, isTaken: boolean) => void;
 }
 
 /** Retry delay after a missing response, in ms. */
-const restMs = 100;
+const retryDelayMs = 100;
 
 /** Poll interval and timeout while waiting for transactions to release their locks, in ms. */
-const heldLookMs = 2;
-const heldMsMax = 500;
+const lockPollMs = 2;
+const lockTimeoutMs = 500;
 
 /** Attempt numbers are `term * attemptsPerTerm + n`, so a later leader's are always higher. */
 const attemptsPerTerm = 2 ** 20;
 
-const driveOf = ({ self }: { readonly self: object }) => ownerOf(self) as Drive<any>;
+const transferOf = ({ self }: { readonly self: object }) => getActorOwner(self) as Transfer<any>;
 
 /** Shared by all moves, because `provide` costs more than running the chart. */
 const machine = moveMachine.provide({
   actions: {
-    stage: (step) => driveOf(step).stage(step.context.pieces),
-    askToDecide: (step) => driveOf(step).decide(step.context.pieces),
-    end: (step) => driveOf(step).end(step.context.isTaken),
-    rest: (step) => driveOf(step).rest(),
+    stage: (step) => transferOf(step).stage(step.context.pieces),
+    askToDecide: (step) => transferOf(step).decide(step.context.pieces),
+    end: (step) => transferOf(step).end(step.context.isTaken),
+    rest: (step) => transferOf(step).backOff(),
   },
 });
 
 export class ShardMover<C> {
   readonly #options: ShardMoverOptions<C>;
-  readonly #moves = new Map<number, Drive<C>>();
+  readonly #transfers = new Map<number, Transfer<C>>();
 
   constructor(options: ShardMoverOptions<C>) {
     this.#options = options;
-    this.look();
+    this.reconcile();
   }
 
   /** Starts and stops transfers. Call after applying a control command or a snapshot. */
-  look(): void {
+  reconcile(): void {
     const { open: moves, plan } = this.#options.table();
     // Moves to a lost group stay open until recovery has determined the shards' owner.
-    const driven = moves.filter(({ to }) => !isLost(plan, to));
-    const open = new Map(driven.map((move) => [move.move, move]));
-    for (const [name, drive] of this.#moves) {
-      if (open.has(name)) continue;
-      drive.ended();
-      this.#moves.delete(name);
+    const activeMoves = moves.filter(({ to }) => !isGroupLost(plan, to));
+    const open = new Map(activeMoves.map((move) => [move.move, move]));
+    for (const [moveId, transfer] of this.#transfers) {
+      if (open.has(moveId)) continue;
+      transfer.onEnded();
+      this.#transfers.delete(moveId);
     }
-    for (const [name, move] of open) {
-      if (!this.#moves.has(name)) this.#moves.set(name, new Drive(this.#options, move));
+    for (const [moveId, move] of open) {
+      if (!this.#transfers.has(moveId))
+        this.#transfers.set(moveId, new Transfer(this.#options, move));
     }
   }
 
   /** Stops all transfers, when this server steps down. The next leader resumes them. */
-  leave(): void {
-    for (const drive of this.#moves.values()) drive.stop();
-    this.#moves.clear();
+  stop(): void {
+    for (const transfer of this.#transfers.values()) transfer.stop();
+    this.#transfers.clear();
   }
 }
 
 /** The transfer of one open move. */
-class Drive<C> {
+class Transfer<C> {
   readonly #options: ShardMoverOptions<C>;
   readonly #move: OpenMove;
   readonly #actor: Actor<typeof moveMachine>;
   #attempt = 0;
   /** The cursor at which the next chunk starts. */
-  #from: Uint8Array | undefined;
+  #cursor: Uint8Array | undefined;
   /** The last chunk, which is sent with the request to decide. */
-  #last: Uint8Array = new Uint8Array(0);
-  #cancel: Cancel | undefined;
+  #lastChunk: Uint8Array = new Uint8Array(0);
+  #cancelTimer: Cancel | undefined;
   #isStopped = false;
 
   constructor(options: ShardMoverOptions<C>, move: OpenMove) {
     this.#options = options;
     this.#move = move;
     this.#actor = createActor(machine);
-    own(this.#actor, this);
+    setActorOwner(this.#actor, this);
     this.#actor.start();
   }
 
-  stage(place: number): void {
-    this.#soon(() => this.#stage(place));
+  stage(chunkIndex: number): void {
+    this.#defer(() => this.#stage(chunkIndex));
   }
 
-  decide(pieces: number): void {
-    this.#soon(() => this.#decide(pieces));
+  decide(chunkCount: number): void {
+    this.#defer(() => this.#decide(chunkCount));
   }
 
   end(isTaken: boolean): void {
-    this.#soon(() => this.#end(isTaken));
-    this.#options.decided(this.#move, isTaken);
+    this.#defer(() => this.#end(isTaken));
+    this.#options.onDecided(this.#move, isTaken);
   }
 
-  rest(): void {
-    this.#cancel = this.#options.office.clock.schedule(restMs, () => this.#send({ type: 'wake' }));
+  backOff(): void {
+    this.#cancelTimer = this.#options.office.clock.schedule(retryDelayMs, () =>
+      this.#sendEvent({ type: 'wake' }),
+    );
   }
 
   /** Defers `run`, so that nothing is sent while an entry is applied or the chart is in a step. */
-  #soon(run: () => void): void {
+  #defer(run: () => void): void {
     this.#options.office.clock.defer(() => this.#isStopped || run());
   }
 
   /** Called when the log has ended the move. */
-  ended(): void {
-    this.#send({ type: 'ended' });
+  onEnded(): void {
+    this.#sendEvent({ type: 'ended' });
     this.stop();
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancel?.();
+    this.#cancelTimer?.();
     this.#actor.stop();
   }
 
@@ -145,46 +148,58 @@ class Drive<C> {
    * Waits for transactions that locked the shards before the move began. No mover requests a
    * decision while the shards are locked, so it is safe to abort the move on timeout.
    */
-  #awaitTransactions(sinceMs: number): void {
+  #awaitTransactions(startMs: number): void {
     const { clock } = this.#options.office;
-    if (clock.monotonicMs() - sinceMs >= heldMsMax) return this.#end(false);
-    this.#cancel = clock.schedule(heldLookMs, () => {
-      if (this.#options.isHeld(this.#move)) this.#awaitTransactions(sinceMs);
+    if (clock.monotonicMs() - startMs >= lockTimeoutMs) return this.#end(false);
+    this.#cancelTimer = clock.schedule(lockPollMs, () => {
+      if (this.#options.isLocked(this.#move)) this.#awaitTransactions(startMs);
       else this.#stage(0);
     });
   }
 
-  #stage(place: number): void {
-    const { machine, office, isHeld } = this.#options;
-    if (place === 0 && isHeld(this.#move)) {
+  #stage(chunkIndex: number): void {
+    const { machine, office, isLocked } = this.#options;
+    if (chunkIndex === 0 && isLocked(this.#move)) {
       return this.#awaitTransactions(office.clock.monotonicMs());
     }
-    if (place === 0) {
+    if (chunkIndex === 0) {
       this.#attempt++;
-      this.#from = undefined;
+      this.#cursor = undefined;
     }
-    const { piece, next } = machine.give(this.#move, this.#from, pieceBytesMax);
-    this.#from = next;
+    const { piece, next } = machine.give(this.#move, this.#cursor, chunkBytesMax);
+    this.#cursor = next;
     if (next !== undefined)
-      return this.#ask({ order: 'stage', ...this.#name(), place, bytes: piece });
-    this.#last = piece;
-    this.#send({ type: 'last' });
+      return this.#sendToDestination({
+        order: 'stage',
+        ...this.#moveIdentity(),
+        place: chunkIndex,
+        bytes: piece,
+      });
+    this.#lastChunk = piece;
+    this.#sendEvent({ type: 'last' });
   }
 
-  #decide(pieces: number): void {
+  #decide(chunkCount: number): void {
     const { first, last } = this.#move;
-    this.#ask({ order: 'decide', ...this.#name(), first, last, pieces, bytes: this.#last });
+    this.#sendToDestination({
+      order: 'decide',
+      ...this.#moveIdentity(),
+      first,
+      last,
+      pieces: chunkCount,
+      bytes: this.#lastChunk,
+    });
   }
 
   #end(isTaken: boolean): void {
     const { move } = this.#move;
     const { office, codec } = this.#options;
     office.propose(codec.order({ order: 'end', move, isTaken }), (isApplied) => {
-      if (!isApplied) this.#send({ type: 'lost' });
+      if (!isApplied) this.#sendEvent({ type: 'lost' });
     });
   }
 
-  #name() {
+  #moveIdentity() {
     const { office, group: from, table } = this.#options;
     const attempt = office.term * attemptsPerTerm + this.#attempt;
     const { floor, plan } = table();
@@ -192,17 +207,17 @@ class Drive<C> {
     return { from, move: this.#move.move, floor, attempt, ...(life === undefined ? {} : { life }) };
   }
 
-  #ask(order: ShardOrder): void {
+  #sendToDestination(command: ShardOrder): void {
     const { neighbours, codec } = this.#options;
-    const heard = (answer: unknown) => {
-      const { verdict } = (codec.readAnswer(answer) ?? {}) as Partial<ShardVerdict>;
-      this.#send({ type: isOfMove(verdict) ? verdict : 'lost' });
+    const onResult = (result: unknown) => {
+      const { verdict } = (codec.readAnswer(result) ?? {}) as Partial<ShardVerdict>;
+      this.#sendEvent({ type: isMoveResult(verdict) ? verdict : 'lost' });
     };
-    const lost = () => this.#send({ type: 'lost' });
-    neighbours.execute(this.#move.to, codec.order(order)).then(heard, lost);
+    const onNoResponse = () => this.#sendEvent({ type: 'lost' });
+    neighbours.execute(this.#move.to, codec.order(command)).then(onResult, onNoResponse);
   }
 
-  #send(event: MoveEvent): void {
+  #sendEvent(event: MoveEvent): void {
     if (!this.#isStopped && this.#actor.getSnapshot().status === 'active') this.#actor.send(event);
   }
 }

@@ -1,8 +1,8 @@
 /** The sharding duties of a group's leader: moving, rebalancing and broadcasting the plan. */
 import type { Office } from '../../actors/applying/office.js';
 import type { GroupShards } from './groupShards.js';
-import { PlanTalk, type ShardNeighbours } from './planExchange.js';
-import { PlanTeller } from './planning/planBroadcaster.js';
+import { PlanExchange, type ShardNeighbours } from './planExchange.js';
+import { PlanBroadcaster } from './planning/planBroadcaster.js';
 import { ShardGiver } from './rebalancer.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
@@ -10,7 +10,7 @@ import type { ShardConfiguration } from './shardConfiguration.js';
 import { ShardMover } from './shardMover.js';
 import type { Shards } from './shardRanges.js';
 
-export interface ShardOfficeOptions<C> {
+export interface ShardLeaderOptions<C> {
   readonly office: Office<C>;
   /** The name of this group. */
   readonly group: string;
@@ -20,60 +20,68 @@ export interface ShardOfficeOptions<C> {
   /** Returns the current metadata, which restoring a snapshot replaces. */
   readonly shards: () => GroupShards;
   /** Whether a transaction has locked any of the shards, which may then still change. */
-  readonly isHeld: (shards: Shards) => boolean;
+  readonly isLocked: (shards: Shards) => boolean;
 }
 
 /**
  * Contacts the groups in turn until one confirms the plan. A new leader does this because its group
  * may have been declared lost while it was down.
  */
-function askForNews<C>(talk: PlanTalk<C>, [group, ...others]: readonly string[]): void {
+function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly string[]): void {
   if (group === undefined) return;
-  talk.tell(group, (status) => status ?? askForNews(talk, others));
+  exchange.sendPlan(group, (status) => status ?? refreshPlan(exchange, others));
 }
 
 /** The other groups, with the planner first. Empty if this group is the planner. */
-function othersOf({ planner, groups }: ShardConfiguration, group: string): readonly string[] {
+function groupsToConsult(
+  { planner, groups }: ShardConfiguration,
+  group: string,
+): readonly string[] {
   if (planner === group) return [];
   const names = Object.keys(groups).filter((name) => name !== group && name !== planner);
   return planner === undefined ? names : [planner, ...names];
 }
 
-export class ShardOffice<C> {
+export class ShardLeader<C> {
   readonly #mover: ShardMover<C>;
-  readonly #teller: PlanTeller<C>;
-  readonly #giver: ShardGiver<C>;
+  readonly #broadcaster: PlanBroadcaster<C>;
+  readonly #rebalancer: ShardGiver<C>;
 
-  constructor(options: ShardOfficeOptions<C>) {
+  constructor(options: ShardLeaderOptions<C>) {
     const { shards } = options;
     const status = () => shards().status;
-    const talk = new PlanTalk({ ...options, plan: () => status().plan });
+    const exchange = new PlanExchange({ ...options, plan: () => status().plan });
     this.#mover = new ShardMover({
       ...options,
       table: () => shards().table,
-      decided: (some, isTaken) => this.#giver.decided(some, isTaken),
+      onDecided: (range, isTaken) => this.#rebalancer.onDecided(range, isTaken),
     });
-    this.#teller = new PlanTeller({ ...options, talk, status, told: () => this.#giver.look() });
-    this.#giver = new ShardGiver({
+    this.#broadcaster = new PlanBroadcaster({
       ...options,
-      talk,
+      exchange,
       status,
-      mayBegin: () => this.#teller.hasToldAll,
+      onBroadcast: () => this.#rebalancer.reconcile(),
     });
-    askForNews(talk, othersOf(status().plan, options.group));
+    this.#rebalancer = new ShardGiver({
+      ...options,
+      exchange,
+      status,
+      mayBegin: () => this.#broadcaster.isBroadcastComplete,
+    });
+    refreshPlan(exchange, groupsToConsult(status().plan, options.group));
   }
 
   /** Call after applying a control command or a snapshot. */
-  look(): void {
-    this.#mover.look();
-    this.#teller.look();
-    this.#giver.look();
+  reconcile(): void {
+    this.#mover.reconcile();
+    this.#broadcaster.reconcile();
+    this.#rebalancer.reconcile();
   }
 
   /** Stops all duties, when this server steps down. */
-  leave(): void {
-    this.#mover.leave();
-    this.#teller.leave();
-    this.#giver.leave();
+  stop(): void {
+    this.#mover.stop();
+    this.#broadcaster.stop();
+    this.#rebalancer.stop();
   }
 }

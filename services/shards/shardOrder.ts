@@ -9,7 +9,7 @@ import type { Shards } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /** Identifies a move to its destination. */
-interface Move {
+interface MoveIdentity {
   /** The source group. */
   readonly from: string;
   /** The move id: the index of its `begin` entry in the source's log. */
@@ -32,9 +32,9 @@ interface Move {
 export type ShardOrder =
   | (Shards & { readonly order: 'begin'; readonly to: string })
   /** Stages the chunk with index `place`, counted from 0. All chunks but the last are staged. */
-  | (Move & { readonly order: 'stage'; readonly place: number; readonly bytes: Uint8Array })
+  | (MoveIdentity & { readonly order: 'stage'; readonly place: number; readonly bytes: Uint8Array })
   /** Carries the last of `pieces` chunks, and asks the destination to accept or reject the move. */
-  | (Move &
+  | (MoveIdentity &
       Shards & { readonly order: 'decide'; readonly pieces: number; readonly bytes: Uint8Array })
   | { readonly order: 'end'; readonly move: number; readonly isTaken: boolean }
   /** Changes the plan. Only the planner accepts it: the first group, until it leaves or is lost. */
@@ -49,10 +49,10 @@ export type ShardOrder =
       readonly isLeader?: boolean;
     };
 
-export type OrderOf<T extends ShardOrder['order']> = Extract<ShardOrder, { order: T }>;
+export type ShardOrderOf<T extends ShardOrder['order']> = Extract<ShardOrder, { order: T }>;
 
 /** The commands of a shard move. */
-export type TableOrder = OrderOf<'begin' | 'stage' | 'decide' | 'end'>;
+export type TableOrder = ShardOrderOf<'begin' | 'stage' | 'decide' | 'end'>;
 
 /** The result of a control command, which is the same on every server. */
 export type ShardVerdict =
@@ -76,44 +76,44 @@ export type ShardVerdict =
   | { readonly verdict: 'notAnnounced'; readonly reason: string };
 
 /** The opcode of control commands. No other binary command may start with it. */
-const orderCode = 120;
-const headBytes = 1 + 4;
+const controlOpcode = 120;
+const headerBytes = 1 + 4;
 
 /** Encodes a control command: opcode, JSON length (u32, big-endian), JSON text, raw chunk. */
 export function encodeShardOrder(order: ShardOrder): Uint8Array {
-  const { bytes = none, ...head } = order as ShardOrder & { readonly bytes?: Uint8Array };
-  const text = new TextEncoder().encode(JSON.stringify(head));
-  const command = new Uint8Array(headBytes + text.length + bytes.length);
-  command[0] = orderCode;
+  const { bytes = noBytes, ...header } = order as ShardOrder & { readonly bytes?: Uint8Array };
+  const text = new TextEncoder().encode(JSON.stringify(header));
+  const command = new Uint8Array(headerBytes + text.length + bytes.length);
+  command[0] = controlOpcode;
   new DataView(command.buffer).setUint32(1, text.length);
-  command.set(text, headBytes);
-  command.set(bytes, headBytes + text.length);
+  command.set(text, headerBytes);
+  command.set(bytes, headerBytes + text.length);
   return command;
 }
 
 /** The inverse of {@link encodeShardOrder}. Returns undefined for any other command. */
 export function decodeShardOrder(command: Uint8Array): ShardOrder | undefined {
-  if (command[0] !== orderCode) return undefined;
+  if (command[0] !== controlOpcode) return undefined;
   const view = new DataView(command.buffer, command.byteOffset, command.length);
-  const end = headBytes + view.getUint32(1);
-  const text = new TextDecoder().decode(command.subarray(headBytes, end));
-  const head = JSON.parse(text) as ShardOrder;
-  return bringsBytes(head) ? { ...head, bytes: command.subarray(end) } : head;
+  const end = headerBytes + view.getUint32(1);
+  const text = new TextDecoder().decode(command.subarray(headerBytes, end));
+  const header = JSON.parse(text) as ShardOrder;
+  return carriesChunk(header) ? { ...header, bytes: command.subarray(end) } : header;
 }
 
 /** Whether a command carries a chunk of shard data. */
-export function bringsBytes(order: ShardOrder): order is OrderOf<'stage' | 'decide'> {
+export function carriesChunk(order: ShardOrder): order is ShardOrderOf<'stage' | 'decide'> {
   return order.order === 'stage' || order.order === 'decide';
 }
 
-const none = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
-export function textOf(bytes: Uint8Array): string {
+export function toBase64(bytes: Uint8Array): string {
   let text = '';
   for (const byte of bytes) text += String.fromCharCode(byte);
   return btoa(text);
 }
 
-export function bytesOf(text: string): Uint8Array {
+export function fromBase64(text: string): Uint8Array {
   return Uint8Array.from(atob(text), (character) => character.charCodeAt(0));
 }

@@ -1,7 +1,13 @@
 /** Tests that shard assignments are complete and even, and move as few shards as possible. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { divided, ownerOf, reassigned, type ShardRange, shardsOfEach } from './shardRanges.js';
+import {
+  balanceShards,
+  ownerOf,
+  reassignRange,
+  type ShardRange,
+  shardsOfEach,
+} from './shardRanges.js';
 
 const names = ['a', 'b', 'c', 'd', 'e'];
 const groups = fc.subarray(names);
@@ -19,10 +25,10 @@ const histories = fc.record({
 function play({ count, steps }: typeof histories extends fc.Arbitrary<infer T> ? T : never) {
   let ranges: readonly ShardRange[] = [];
   for (const { groups: present, shard, to } of steps) {
-    ranges = divided(ranges, present, count);
+    ranges = balanceShards(ranges, present, count);
     const group = present[to];
     if (group === undefined || shard >= count) continue;
-    ranges = reassigned(ranges, { first: shard, last: shard, group });
+    ranges = reassignRange(ranges, { first: shard, last: shard, group });
     expect(ownerOf(ranges, shard)).toBe(group);
   }
   return ranges;
@@ -33,14 +39,14 @@ describe('a shard assignment', () => {
     const check = (history: Parameters<typeof play>[0], present: readonly string[]) => {
       const { count } = history;
       const before = owners(play(history), count);
-      const ranges = divided(play(history), present, count);
+      const ranges = balanceShards(play(history), present, count);
       const after = owners(ranges, count);
       if (present.length === 0) {
         expect(ranges).toEqual([]);
         return;
       }
       const counts = present.map((group) => shardsOfEach(ranges).get(group) ?? 0);
-      expect(counts.reduce((sum, has) => sum + has, 0)).toBe(count);
+      expect(counts.reduce((sum, shardCount) => sum + shardCount, 0)).toBe(count);
       expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
       // Adjacent ranges of one group are merged.
       ranges.forEach(({ group }, i) => expect(group).not.toBe(ranges[i + 1]?.group));
@@ -51,8 +57,8 @@ describe('a shard assignment', () => {
   });
 
   it('gives a third group exactly a third of the shards', () => {
-    const two = divided([], ['a', 'b'], 16_384);
-    const three = divided(two, ['a', 'b', 'c'], 16_384);
+    const two = balanceShards([], ['a', 'b'], 16_384);
+    const three = balanceShards(two, ['a', 'b', 'c'], 16_384);
     expect(shardsOfEach(three).get('c')).toBe(5_461);
     expect(three).toHaveLength(4);
   });
@@ -64,9 +70,9 @@ function fewestMoves(
   present: readonly string[],
   count: number,
 ): number {
-  const least = Math.floor(count / present.length);
+  const baseQuota = Math.floor(count / present.length);
   const counts = present.map((group) => before.filter((owner) => owner === group).length);
-  const keepOneMore = counts.filter((has) => has > least).length;
-  const kept = counts.reduce((sum, has) => sum + Math.min(has, least), 0);
+  const keepOneMore = counts.filter((shardCount) => shardCount > baseQuota).length;
+  const kept = counts.reduce((sum, shardCount) => sum + Math.min(shardCount, baseQuota), 0);
   return count - kept - Math.min(keepOneMore, count % present.length);
 }

@@ -31,12 +31,12 @@ export function isOwnedBy(ranges: readonly ShardRange[], { first, last, group }:
 }
 
 /** Whether `shards` lies entirely within `outer`. */
-export function isWithin(shards: Shards, others: Shards): boolean {
-  return others.first <= shards.first && shards.last <= others.last;
+export function isWithin(shards: Shards, outer: Shards): boolean {
+  return outer.first <= shards.first && shards.last <= outer.last;
 }
 
-export function overlap(one: Shards, other: Shards): boolean {
-  return one.first <= other.last && other.first <= one.last;
+export function overlap(range: Shards, other: Shards): boolean {
+  return range.first <= other.last && other.first <= range.last;
 }
 
 /** Removes a range of shards from `ranges`. */
@@ -44,15 +44,15 @@ export function without<T extends Shards>(
   ranges: readonly T[],
   { first, last }: Shards,
 ): readonly T[] {
-  const left: T[] = [];
+  const remaining: T[] = [];
   for (const range of ranges) {
-    if (range.last < first || last < range.first) left.push(range);
+    if (range.last < first || last < range.first) remaining.push(range);
     else {
-      if (range.first < first) left.push({ ...range, last: first - 1 });
-      if (last < range.last) left.push({ ...range, first: last + 1 });
+      if (range.first < first) remaining.push({ ...range, last: first - 1 });
+      if (last < range.last) remaining.push({ ...range, first: last + 1 });
     }
   }
-  return left;
+  return remaining;
 }
 
 /** Clips `ranges` to a range of shards. */
@@ -82,26 +82,26 @@ export function shardsOfEach(ranges: readonly ShardRange[]): ReadonlyMap<string,
  * Assigns all shards to `groups` so that their counts differ by at most one, moving as few shards
  * as possible. Each group keeps its shards up to its quota.
  */
-export function divided(
+export function balanceShards(
   ranges: readonly ShardRange[],
   groups: readonly string[],
   count: number,
 ): readonly ShardRange[] {
   if (groups.length === 0) return [];
-  const due = dueShards(shardsOfEach(ranges), groups, count);
+  const quotas = shardQuotas(shardsOfEach(ranges), groups, count);
   const kept: ShardRange[] = [];
   for (const range of ranges) {
     const { first, group } = range;
-    const keeps = Math.min(due.get(group) ?? 0, range.last - first + 1);
-    if (keeps === 0) continue;
-    kept.push({ first, last: first + keeps - 1, group });
-    due.set(group, due.get(group)! - keeps);
+    const keptCount = Math.min(quotas.get(group) ?? 0, range.last - first + 1);
+    if (keptCount === 0) continue;
+    kept.push({ first, last: first + keptCount - 1, group });
+    quotas.set(group, quotas.get(group)! - keptCount);
   }
-  return joined([...kept, ...given(gapsBetween(kept, count), due)]);
+  return joined([...kept, ...fillGaps(gapsBetween(kept, count), quotas)]);
 }
 
 /** Returns the assignment with `moved` given to its new group. */
-export function reassigned(
+export function reassignRange(
   ranges: readonly ShardRange[],
   moved: ShardRange,
 ): readonly ShardRange[] {
@@ -109,16 +109,18 @@ export function reassigned(
 }
 
 /** Each group's quota of shards. The remainder goes to the groups that already own the most. */
-function dueShards(
+function shardQuotas(
   counts: ReadonlyMap<string, number>,
   groups: readonly string[],
   count: number,
 ): Map<string, number> {
-  const least = Math.floor(count / groups.length);
-  const more = count % groups.length;
-  const has = (group: string) => counts.get(group) ?? 0;
-  const byCount = groups.toSorted((a, b) => has(b) - has(a) || (a < b ? -1 : 1));
-  return new Map(byCount.map((group, place) => [group, place < more ? least + 1 : least]));
+  const baseQuota = Math.floor(count / groups.length);
+  const remainder = count % groups.length;
+  const countOf = (group: string) => counts.get(group) ?? 0;
+  const byCount = groups.toSorted((a, b) => countOf(b) - countOf(a) || (a < b ? -1 : 1));
+  return new Map(
+    byCount.map((group, rank) => [group, rank < remainder ? baseQuota + 1 : baseQuota]),
+  );
 }
 
 /** The unassigned ranges, as pairs of first and last shard. */
@@ -134,20 +136,20 @@ function gapsBetween(ranges: readonly ShardRange[], count: number): readonly [nu
 }
 
 /** Assigns the gaps, in order, to the groups that are below their quota. */
-function given(
+function fillGaps(
   gaps: readonly (readonly [number, number])[],
-  due: ReadonlyMap<string, number>,
+  quotas: ReadonlyMap<string, number>,
 ): readonly ShardRange[] {
-  const takers = [...due].filter(([, left]) => left > 0);
+  const recipients = [...quotas].filter(([, remaining]) => remaining > 0);
   const ranges: ShardRange[] = [];
   for (let [first, last] of gaps) {
     while (first <= last) {
-      const taker = takers[0]!;
-      const takes = Math.min(taker[1], last - first + 1);
-      ranges.push({ first, last: first + takes - 1, group: taker[0] });
-      first += takes;
-      taker[1] -= takes;
-      if (taker[1] === 0) takers.shift();
+      const recipient = recipients[0]!;
+      const assignedCount = Math.min(recipient[1], last - first + 1);
+      ranges.push({ first, last: first + assignedCount - 1, group: recipient[0] });
+      first += assignedCount;
+      recipient[1] -= assignedCount;
+      if (recipient[1] === 0) recipients.shift();
     }
   }
   return ranges;
@@ -157,12 +159,12 @@ function given(
 export function joined<T extends Shards & { readonly group?: string }>(
   ranges: readonly T[],
 ): readonly T[] {
-  const whole: T[] = [];
+  const merged: T[] = [];
   for (const range of ranges.toSorted((a, b) => a.first - b.first)) {
-    const before = whole.at(-1);
-    const isNext = before?.last === range.first - 1 && before.group === range.group;
-    if (isNext) whole[whole.length - 1] = { ...before, last: range.last };
-    else whole.push(range);
+    const previous = merged.at(-1);
+    const isAdjacent = previous?.last === range.first - 1 && previous.group === range.group;
+    if (isAdjacent) merged[merged.length - 1] = { ...previous, last: range.last };
+    else merged.push(range);
   }
-  return whole;
+  return merged;
 }

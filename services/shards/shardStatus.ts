@@ -13,7 +13,7 @@ export interface OpenMove extends Shards {
 }
 
 /** A cross-group transaction that has locked shards in this group. */
-export interface HoldingTransaction {
+export interface LockHolder {
   /** The first participant. Together with `transaction`, it identifies the transaction. */
   readonly from: string;
   readonly transaction: number;
@@ -36,5 +36,5 @@ export interface ShardStatus {
   /** The server that most recently announced itself as leader. */
   readonly leader?: ServerId | undefined;
   /** The transactions that have locks here, if any. Only set in the status query's result. */
-  readonly transactions?: readonly HoldingTransaction[];
+  readonly transactions?: readonly LockHolder[];
 }

@@ -4,29 +4,29 @@
  */
 import { describe, expect, it } from 'vitest';
 import {
-  after,
-  driven,
+  afterEntry,
   explore,
   type Moves,
+  moveSteps,
   shard,
   TextGroup,
   type World,
 } from './allOrders.fixture.js';
-import { firstShards, type PackedShardTable, ShardTable } from './shardTable.js';
+import { initialShardTable, type PackedShardTable, ShardTable } from './shardTable.js';
 
 /** Explores every interleaving of the moves and writes, and reports the first violation. */
-function exploreMoves(moves: Moves, writes: number, make: typeof ShardTable = ShardTable) {
+function exploreMoves(moves: Moves, writes: number, tableClass: typeof ShardTable = ShardTable) {
   const owners = ({ groups }: World) =>
-    groups.map((group) => new TextGroup(group, '', make)).filter(({ serves }) => serves);
+    groups.map((group) => new TextGroup(group, '', tableClass)).filter(({ serves }) => serves);
   return explore<World>({
     start: {
-      groups: [[shard], [], []].map((owned) => ({ text: '', packed: firstShards(owned) })),
-      drives: moves.map(() => null),
+      groups: [[shard], [], []].map((owned) => ({ text: '', packed: initialShardTable(owned) })),
+      movers: moves.map(() => null),
       acknowledged: '',
       index: 1,
     },
-    successors: (world) => successors(world, moves, writes, make),
-    wrong(world) {
+    successors: (world) => successors(world, moves, writes, tableClass),
+    violation(world) {
       const [owner, other] = owners(world);
       if (other !== undefined) return 'two owners';
       return owner !== undefined && owner.text !== world.acknowledged ? 'lost' : undefined;
@@ -35,14 +35,15 @@ function exploreMoves(moves: Moves, writes: number, make: typeof ShardTable = Sh
   });
 }
 
-function* successors(world: World, moves: Moves, writes: number, make: typeof ShardTable) {
-  for (const [place, move] of moves.entries()) yield* driven(world, place, move, make);
+function* successors(world: World, moves: Moves, writes: number, tableClass: typeof ShardTable) {
+  for (const [moveIndex, move] of moves.entries())
+    yield* moveSteps(world, moveIndex, move, tableClass);
   const letter = 'xyz'[world.acknowledged.length];
   if (world.acknowledged.length >= writes || letter === undefined) return;
-  for (const [number, group] of world.groups.entries()) {
-    if (!new TextGroup(group, '', make).serves) continue;
-    yield after(world, number, make, (own) => {
-      own.text += letter;
+  for (const [groupIndex, group] of world.groups.entries()) {
+    if (!new TextGroup(group, '', tableClass).serves) continue;
+    yield afterEntry(world, groupIndex, tableClass, (owningGroup) => {
+      owningGroup.text += letter;
       return { acknowledged: world.acknowledged + letter };
     });
   }
@@ -58,8 +59,8 @@ describe('a shard that moves between groups', () => {
     ['around three groups', '01 12 20'],
     ['with two competing destinations', '01 02 10'],
   ])('has one owner, loses nothing, and is served again: %s', (_, moves) => {
-    const { worlds, wrong } = exploreMoves(movesOf(moves), 1);
-    expect(wrong).toBeUndefined();
+    const { worlds, violation } = exploreMoves(movesOf(moves), 1);
+    expect(violation).toBeUndefined();
     expect(worlds).toBeGreaterThan(100);
   });
 
@@ -68,9 +69,9 @@ describe('a shard that moves between groups', () => {
     [
       'serves a migrating shard',
       class extends ShardTable {
-        override objectionTo(number: number) {
-          const objection = super.objectionTo(number);
-          return objection?.why === 'busy' ? undefined : objection;
+        override redirectFor(shardNumber: number) {
+          const redirect = super.redirectFor(shardNumber);
+          return redirect?.why === 'busy' ? undefined : redirect;
         }
       },
       'two owners',
@@ -97,7 +98,7 @@ describe('a shard that moves between groups', () => {
     ],
   ];
 
-  it.each(mutants)('breaks if a group %s', (_, mutant, wrong) => {
-    expect(exploreMoves(movesOf('01 10 01'), 1, mutant).wrong).toBe(wrong);
+  it.each(mutants)('breaks if a group %s', (_, mutant, violation) => {
+    expect(exploreMoves(movesOf('01 10 01'), 1, mutant).violation).toBe(violation);
   });
 });

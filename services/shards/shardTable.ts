@@ -7,23 +7,23 @@
  * destination that has been declared permanently lost.
  */
 
-import { whereabouts } from './planning/whereabouts.js';
+import { computeRedirectHints } from './planning/whereabouts.js';
 import { type PackedArrivals, ShardArrivals } from './shardArrivals.js';
 import {
-  isLost,
+  isGroupLost,
   isMember,
   replaces,
   type ShardConfiguration,
   unplanned,
 } from './shardConfiguration.js';
-import type { OrderOf, ShardVerdict, TableOrder } from './shardOrder.js';
+import type { ShardOrderOf, ShardVerdict, TableOrder } from './shardOrder.js';
 import {
   isWithin,
   joined,
   overlap,
   ownerOf,
   rangeWith,
-  reassigned,
+  reassignRange,
   type ShardRange,
   type Shards,
   without,
@@ -33,7 +33,7 @@ import type { OpenMove } from './shardStatus.js';
 /** The operations on shard data that a state machine provides for moves. */
 export interface ShardHolder {
   /** Installs a chunk from another group's `give`, as part of the entry at `index`. */
-  take(piece: Uint8Array, index: number): void;
+  take(chunk: Uint8Array, index: number): void;
   /** Deletes all data of the shards. */
   drop(shards: Shards): void;
 }
@@ -53,7 +53,7 @@ export interface PackedShardTable {
 }
 
 /** The table of a new group that owns these shards. */
-export function firstShards(owned: readonly Shards[]): PackedShardTable {
+export function initialShardTable(owned: readonly Shards[]): PackedShardTable {
   return { owned, open: [], gone: [], nextMove: 0, sources: [] };
 }
 
@@ -67,33 +67,38 @@ export class ShardTable {
   #open: readonly OpenMove[];
   readonly #arrivals: ShardArrivals;
   /** The last known owners of the shards that this group does not own. */
-  #gone: readonly ShardRange[];
+  #redirectHints: readonly ShardRange[];
   /** The low watermark while no move is open. */
   #nextMove: number;
   #plan: ShardConfiguration;
-  #isOut: boolean;
+  #isExcluded: boolean;
   /** The configuration number of the last lost-group recovery that was applied here. */
-  #anew: number;
+  #recoveryNumber: number;
 
   constructor(holder: ShardHolder, packed: PackedShardTable, group = '') {
     this.#holder = holder;
     this.#group = group;
     this.#owned = packed.owned;
     this.#open = packed.open;
-    this.#gone = packed.gone;
+    this.#redirectHints = packed.gone;
     this.#nextMove = packed.nextMove;
     this.#arrivals = new ShardArrivals(packed.sources);
     this.#plan = packed.plan ?? unplanned;
-    this.#isOut = isOutOf(this.#plan, group);
-    this.#anew = packed.anew ?? 0;
+    this.#isExcluded = isExcludedBy(this.#plan, group);
+    this.#recoveryNumber = packed.anew ?? 0;
   }
 
   /** Returns the state for a snapshot. */
   pack(): PackedShardTable {
-    const [owned, gone, nextMove, plan] = [this.#owned, this.#gone, this.#nextMove, this.#plan];
+    const [owned, gone, nextMove, plan] = [
+      this.#owned,
+      this.#redirectHints,
+      this.#nextMove,
+      this.#plan,
+    ];
     const sources = this.#arrivals.pack();
-    const planned = plan.number === 0 ? {} : { plan, anew: this.#anew };
-    return { owned, open: this.#open, gone, nextMove, sources, ...planned };
+    const planFields = plan.number === 0 ? {} : { plan, anew: this.#recoveryNumber };
+    return { owned, open: this.#open, gone, nextMove, sources, ...planFields };
   }
 
   get owned(): readonly Shards[] {
@@ -116,31 +121,33 @@ export class ShardTable {
   }
 
   /** Whether the plan excludes this group, as lost or unknown. It then serves no shards. */
-  get isOut(): boolean {
-    return this.#isOut;
+  get isExcluded(): boolean {
+    return this.#isExcluded;
   }
 
   /** Returns a redirect if the shard is migrating or not owned, or undefined if it is served. */
-  objectionTo(shard: number): { readonly why: 'busy' | 'moved'; readonly to: string } | undefined {
-    if (!this.isOut && rangeWith(this.#owned, shard) !== undefined) {
+  redirectFor(shard: number): { readonly why: 'busy' | 'moved'; readonly to: string } | undefined {
+    if (!this.isExcluded && rangeWith(this.#owned, shard) !== undefined) {
       const move = rangeWith(this.#open, shard);
       return move === undefined ? undefined : { why: 'busy', to: move.to };
     }
-    const ranges = this.isOut ? this.#plan.ranges : this.#gone;
+    const ranges = this.isExcluded ? this.#plan.ranges : this.#redirectHints;
     return { why: 'moved', to: ownerOf(ranges, shard) ?? '' };
   }
 
   /** Applies the move command at log index `index`, written at log time `at`. */
-  carryOut(order: TableOrder, index: number, at = 0): ShardVerdict {
-    switch (order.order) {
+  apply(command: TableOrder, index: number, at = 0): ShardVerdict {
+    switch (command.order) {
       case 'begin':
-        return this.#begin(order, index, at);
+        return this.#begin(command, index, at);
       case 'stage':
-        return isLost(this.#plan, order.from) ? { verdict: 'over' } : this.#arrivals.stage(order);
+        return isGroupLost(this.#plan, command.from)
+          ? { verdict: 'over' }
+          : this.#arrivals.stage(command);
       case 'decide':
-        return this.#decide(order, index);
+        return this.#decide(command, index);
       default:
-        return this.#end(order);
+        return this.#end(command);
     }
   }
 
@@ -149,81 +156,90 @@ export class ShardTable {
     if (!replaces(plan, this.#plan)) return;
     const before = this.#plan;
     this.#plan = plan;
-    this.#isOut = isOutOf(plan, this.#group);
-    if (plan.anew !== undefined && plan.anew.number > this.#anew) this.#beginAnew(plan.anew);
+    this.#isExcluded = isExcludedBy(plan, this.#group);
+    if (plan.anew !== undefined && plan.anew.number > this.#recoveryNumber)
+      this.#applyRecovery(plan.anew);
     for (const group of Object.keys(plan.lost ?? {})) this.#arrivals.forget(group);
     if (plan.ranges.length === 0) return;
-    const rest = this.#owned.reduce<readonly ShardRange[]>(without, plan.ranges);
-    this.#gone = whereabouts(rest, { gone: this.#gone, before, plan, group: this.#group });
+    const unowned = this.#owned.reduce<readonly ShardRange[]>(without, plan.ranges);
+    this.#redirectHints = computeRedirectHints(unowned, {
+      previousHints: this.#redirectHints,
+      previousPlan: before,
+      plan,
+      group: this.#group,
+    });
   }
 
   /** Applies a lost-group recovery: ends the moves to lost groups and takes the shards assigned. */
-  #beginAnew({ number, ranges }: NonNullable<ShardConfiguration['anew']>): void {
-    this.#anew = number;
-    const own: readonly Shards[] = ranges
+  #applyRecovery({ number, ranges }: NonNullable<ShardConfiguration['anew']>): void {
+    this.#recoveryNumber = number;
+    const recovered: readonly Shards[] = ranges
       .filter(({ group }) => group === this.#group)
       .map(({ first, last }) => ({ first, last }));
-    for (const move of this.#open.filter(({ to }) => isLost(this.#plan, to))) {
-      this.#open = this.#open.filter((one) => one !== move);
+    for (const move of this.#open.filter(({ to }) => isGroupLost(this.#plan, to))) {
+      this.#open = this.#open.filter((other) => other !== move);
       const { first, last } = move;
-      const elsewhere = own.reduce<readonly Shards[]>(without, [{ first, last }]);
-      for (const shards of elsewhere) this.#forget(shards);
+      const elsewhere = recovered.reduce<readonly Shards[]>(without, [{ first, last }]);
+      for (const shards of elsewhere) this.#drop(shards);
     }
-    this.#owned = joined([...own.reduce(without, this.#owned), ...own]);
+    this.#owned = joined([...recovered.reduce(without, this.#owned), ...recovered]);
   }
 
-  #forget(shards: Shards): void {
+  #drop(shards: Shards): void {
     this.#holder.drop(shards);
     this.#owned = without(this.#owned, shards);
   }
 
-  #begin({ first, last, to }: OrderOf<'begin'>, index: number, at: number): ShardVerdict {
+  #begin({ first, last, to }: ShardOrderOf<'begin'>, index: number, at: number): ShardVerdict {
     const shards = { first, last };
-    const not = (why: string): ShardVerdict => ({
+    const reject = (problem: string): ShardVerdict => ({
       verdict: 'notBegun',
-      reason: `shards ${first} to ${last} ${why}`,
+      reason: `shards ${first} to ${last} ${problem}`,
     });
-    const busy = this.#open.find((move) => overlap(move, shards));
-    if (busy !== undefined) return not(`are already moving to ${busy.to}`);
-    const isOwned = this.#owned.some((own) => isWithin(shards, own));
-    if (!isOwned || this.isOut || first > last) return not('are not all owned by this group');
+    const conflictingMove = this.#open.find((move) => overlap(move, shards));
+    if (conflictingMove !== undefined) return reject(`are already moving to ${conflictingMove.to}`);
+    const isOwned = this.#owned.some((ownedRange) => isWithin(shards, ownedRange));
+    if (!isOwned || this.isExcluded || first > last)
+      return reject('are not all owned by this group');
     const { number, groups, seeking } = this.#plan;
-    if (number > 0 && !Object.hasOwn(groups, to)) return not(`cannot go to ${to}: no such group`);
-    if (seeking !== undefined) return not('cannot move during recovery from a lost group');
+    if (number > 0 && !Object.hasOwn(groups, to))
+      return reject(`cannot go to ${to}: no such group`);
+    if (seeking !== undefined) return reject('cannot move during recovery from a lost group');
     this.#open = [...this.#open, { move: index, at, to, first, last }];
     this.#nextMove = index + 1;
     return { verdict: 'begun', move: index };
   }
 
-  #decide(order: OrderOf<'decide'>, index: number): ShardVerdict {
+  #decide(command: ShardOrderOf<'decide'>, index: number): ShardVerdict {
     const { number, groups, seeking } = this.#plan;
-    if (isLost(this.#plan, order.from)) return { verdict: 'over' };
+    if (isGroupLost(this.#plan, command.from)) return { verdict: 'over' };
     // A leaving group would have to pass the shards on, and recovery needs ownership to be stable.
-    const mayTake = number === 0 || (Object.hasOwn(groups, this.#group) && seeking === undefined);
-    return this.#arrivals.decide(order, (pieces) => {
+    const mayAccept = number === 0 || (Object.hasOwn(groups, this.#group) && seeking === undefined);
+    return this.#arrivals.decide(command, (chunks) => {
       // This group may still own the shards, if its own move of them has not ended yet.
-      if (!mayTake || this.#owned.some((own) => overlap(own, order))) return false;
-      for (const piece of pieces) this.#holder.take(piece, index);
-      const { first, last } = order;
+      if (!mayAccept || this.#owned.some((ownedRange) => overlap(ownedRange, command)))
+        return false;
+      for (const chunk of chunks) this.#holder.take(chunk, index);
+      const { first, last } = command;
       this.#owned = joined([...this.#owned, { first, last }]);
-      this.#gone = without(this.#gone, order);
+      this.#redirectHints = without(this.#redirectHints, command);
       return true;
     });
   }
 
-  #end({ move, isTaken }: OrderOf<'end'>): ShardVerdict {
-    const open = this.#open.find((one) => one.move === move);
+  #end({ move, isTaken }: ShardOrderOf<'end'>): ShardVerdict {
+    const open = this.#open.find((other) => other.move === move);
     // A move to a lost group stays open until recovery has determined the shards' owner.
-    if (open === undefined || isLost(this.#plan, open.to)) return { verdict: 'ended' };
-    this.#open = this.#open.filter((one) => one !== open);
+    if (open === undefined || isGroupLost(this.#plan, open.to)) return { verdict: 'ended' };
+    this.#open = this.#open.filter((other) => other !== open);
     if (!isTaken) return { verdict: 'ended' };
     const { first, last, to } = open;
-    this.#forget({ first, last });
-    this.#gone = reassigned(this.#gone, { first, last, group: to });
+    this.#drop({ first, last });
+    this.#redirectHints = reassignRange(this.#redirectHints, { first, last, group: to });
     return { verdict: 'ended' };
   }
 }
 
-function isOutOf(plan: ShardConfiguration, group: string): boolean {
-  return isLost(plan, group) || (plan.planner !== undefined && !isMember(plan, group));
+function isExcludedBy(plan: ShardConfiguration, group: string): boolean {
+  return isGroupLost(plan, group) || (plan.planner !== undefined && !isMember(plan, group));
 }

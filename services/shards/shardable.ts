@@ -29,7 +29,7 @@ export interface Shardable<C, R, Q = never, A = never>
   /** The number of shards, which are numbered from 0. */
   readonly shardCount: number;
   /** The shards that a command or query accesses, or `'all'`. */
-  shardsOf(what: C | Q): readonly number[] | 'all';
+  shardsOf(request: C | Q): readonly number[] | 'all';
   /**
    * Exports a chunk of about `bytesMax` bytes of the shards' data, starting at the cursor `from`
    * that the previous chunk returned. The destination group installs it with `take`.
@@ -55,7 +55,7 @@ export interface Shardable<C, R, Q = never, A = never>
    * Registers a listener, once. The machine must call it with the shards that change through the
    * passage of time alone, such as by expiry, during the call that advances the time.
    */
-  whenAged?(tell: (shards: Shards) => void): void;
+  whenAged?(listener: (shards: Shards) => void): void;
   /**
    * Converts a redirect into the result of the rejected command or query. If absent, a {@link
    * ShardElsewhere} is thrown.
@@ -75,9 +75,9 @@ export class ShardElsewhere extends Error {
 }
 
 /** Parses a redirect from the message of a {@link ShardElsewhere}. Undefined for other errors. */
-export function objectionIn(error: unknown): ShardObjection | undefined {
+export function parseRedirect(error: unknown): ShardObjection | undefined {
   const { message = '' } = error as Partial<Error>;
-  const [, word, shard, to = ''] = /^(MOVED|TRYAGAIN) (\d+) (.*)$/u.exec(message) ?? [];
-  if (word === undefined) return undefined;
-  return { why: word === 'MOVED' ? 'moved' : 'busy', shard: Number(shard), to };
+  const [, prefix, shard, to = ''] = /^(MOVED|TRYAGAIN) (\d+) (.*)$/u.exec(message) ?? [];
+  if (prefix === undefined) return undefined;
+  return { why: prefix === 'MOVED' ? 'moved' : 'busy', shard: Number(shard), to };
 }

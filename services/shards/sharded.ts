@@ -43,9 +43,9 @@ import type { ShardNeighbours } from './planExchange.js';
 import { type Shardable, ShardElsewhere, type ShardObjection } from './shardable.js';
 import { ShardChanges, type ShardReading } from './shardChanges.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
-import { isLost } from './shardConfiguration.js';
+import { isGroupLost } from './shardConfiguration.js';
 import { ShardedRestoring, withTable } from './shardedSnapshot.js';
-import { ShardOffice } from './shardOffice.js';
+import { ShardLeader } from './shardOffice.js';
 import type { Shards } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 import type { ShardHolder } from './shardTable.js';
@@ -81,8 +81,8 @@ class Sharded<C, R, Q, A> {
   #shards: GroupShards;
   readonly #transactions: ShardTransactions<C, R>;
   /** Fast path: the group owns every shard and none is migrating or locked, so skip all checks. */
-  #isWhole: boolean;
-  #office: ShardOffice<C> | undefined;
+  #servesAllShards: boolean;
+  #leader: ShardLeader<C> | undefined;
   /** Undefined on the fast path, where no read spans several groups. */
   #changes: ShardChanges | undefined;
 
@@ -90,8 +90,8 @@ class Sharded<C, R, Q, A> {
     this.#machine = machine;
     this.#options = options;
     this.#codec = options.codec ?? (jsonShardCodec as ShardCodec<C, R>);
-    this.#shards = this.#begun();
-    this.#isWhole = options.isFirst;
+    this.#shards = this.#createMetadata();
+    this.#servesAllShards = options.isFirst;
     this.#transactions = new ShardTransactions<C, R>({
       ...options,
       machine: {
@@ -103,10 +103,10 @@ class Sharded<C, R, Q, A> {
           this.#run(command, entry, this.#changes && machine.shardsOf(command)),
       },
       codec: this.#codec.transactions,
-      objectionTo: (shard) => this.#elsewhere(shard),
+      objectionTo: (shard) => this.#ownershipRedirect(shard),
       life: () => this.#shards.table.plan.emptied?.[options.group],
     });
-    machine.whenAged?.((shards) => this.#changes?.noteRange(shards));
+    machine.whenAged?.((shards) => this.#changes?.markRangeChanged(shards));
   }
 
   /** Returns the wrapped machine. Members that sharding does not affect are passed through. */
@@ -117,7 +117,7 @@ class Sharded<C, R, Q, A> {
       apply: (command, entry) => this.#apply(command, entry),
       query: (query) => this.#query(query),
       tick: (at, index) => {
-        if (index !== undefined) this.#changes?.begin(index);
+        if (index !== undefined) this.#changes?.beginEntry(index);
         machine.tick?.(at, index);
       },
       snapshot: () => withTable(this.#pack(), machine.snapshot()),
@@ -130,14 +130,21 @@ class Sharded<C, R, Q, A> {
       lead: (office) => {
         const leave = machine.lead?.(office);
         const [codec, shards] = [this.#codec, () => this.#shards];
-        const isHeld = (some: Shards) => this.#transactions.holds(some);
-        const own = new ShardOffice({ ...this.#options, office, machine, codec, shards, isHeld });
-        this.#office = own;
-        const leaveTransactions = this.#transactions.lead(office);
+        const isLocked = (range: Shards) => this.#transactions.isAnyLocked(range);
+        const leader = new ShardLeader({
+          ...this.#options,
+          office,
+          machine,
+          codec,
+          shards,
+          isLocked,
+        });
+        this.#leader = leader;
+        const stopRecovery = this.#transactions.lead(office);
         return () => {
-          this.#office = undefined;
-          own.leave();
-          leaveTransactions();
+          this.#leader = undefined;
+          leader.stop();
+          stopRecovery();
           leave?.();
         };
       },
@@ -145,14 +152,14 @@ class Sharded<C, R, Q, A> {
     };
   }
 
-  #begun(packed?: ConstructorParameters<typeof GroupShards>[2]): GroupShards {
+  #createMetadata(packed?: ConstructorParameters<typeof GroupShards>[2]): GroupShards {
     const machine = this.#machine;
     const { shardCount } = machine;
     const holder: ShardHolder = {
       // No need to mark a change: a returning shard was marked when it was dropped.
-      take: (piece, index) => machine.take(piece, index),
+      take: (chunk, index) => machine.take(chunk, index),
       drop: (shards) => {
-        this.#changes?.noteRange(shards);
+        this.#changes?.markRangeChanged(shards);
         machine.drop(shards);
       },
     };
@@ -162,111 +169,114 @@ class Sharded<C, R, Q, A> {
   /** Returns the metadata for a snapshot, or undefined while it is in its initial state. */
   #pack(): PackedGroupShards | undefined {
     const transactions = this.#transactions.pack();
-    if (this.#shards.isUntouched && transactions === undefined) return undefined;
+    if (this.#shards.isPristine && transactions === undefined) return undefined;
     return { ...this.#shards.pack(), ...(transactions && { transactions }) };
   }
 
   #apply(command: C, entry: AppliedEntry): R {
-    this.#changes?.begin(entry.index);
-    const order = this.#codec.readOrder(command);
-    if (order === undefined) {
-      const verdict = this.#transactions.apply(command, entry);
-      if (verdict === undefined) {
-        return this.#unless(command, false, (shards) => this.#run(command, entry, shards));
+    this.#changes?.beginEntry(entry.index);
+    const controlCommand = this.#codec.readOrder(command);
+    if (controlCommand === undefined) {
+      const result = this.#transactions.apply(command, entry);
+      if (result === undefined) {
+        return this.#serveOrRedirect(command, false, (shards) => this.#run(command, entry, shards));
       }
-      this.#noteWhole();
-      return verdict;
+      this.#updateFastPath();
+      return result;
     }
     this.#machine.tick?.(entry.at);
-    const verdict =
-      this.#transactions.objectionToMove(order, entry) ?? this.#shards.carryOut(order, entry);
-    this.#changed();
-    return this.#codec.answer(verdict);
+    const result =
+      this.#transactions.objectionToMove(controlCommand, entry) ??
+      this.#shards.apply(controlCommand, entry);
+    this.#onMetadataChanged();
+    return this.#codec.answer(result);
   }
 
   /** Applies a command and marks its `shards` as changed. Undefined means no change tracking. */
   #run(command: C, entry: AppliedEntry, shards: readonly number[] | 'all' | undefined): R {
     const machine = this.#machine;
-    if (shards !== undefined && !machine.onlyReads?.(command)) this.#changes?.note(shards);
+    if (shards !== undefined && !machine.onlyReads?.(command)) this.#changes?.markChanged(shards);
     return machine.apply(command, entry);
   }
 
   #query(query: Q): A {
     const readings = this.#codec.readings?.readQuery(query);
     if (readings !== undefined) {
-      return this.#codec.readings!.answer(readings.map((one) => this.#isSame(one))) as unknown as A;
+      return this.#codec.readings!.answer(
+        readings.map((reading) => this.#isUnchanged(reading)),
+      ) as unknown as A;
     }
     if (!this.#codec.isStatusQuery(query)) {
-      return this.#unless(query, true, () => this.#machine.query?.(query) as A);
+      return this.#serveOrRedirect(query, true, () => this.#machine.query?.(query) as A);
     }
-    const transactions = this.#transactions.holding;
+    const transactions = this.#transactions.lockHolders;
     const status = this.#shards.status;
-    const whole = transactions.length === 0 ? status : { ...status, transactions };
-    return this.#codec.answer(whole) as unknown as A;
+    const fullStatus = transactions.length === 0 ? status : { ...status, transactions };
+    return this.#codec.answer(fullStatus) as unknown as A;
   }
 
-  #isSame(reading: ShardReading): boolean {
-    return this.#changes?.isSame(reading) === true && !this.#objectionTo(reading.shards, true);
+  #isUnchanged(reading: ShardReading): boolean {
+    return this.#changes?.isUnchanged(reading) === true && !this.#redirectFor(reading.shards, true);
   }
 
   /** Calls `run` if this group can serve the request now, and redirects it otherwise. */
-  #unless<T extends R | A>(
-    what: C | Q,
+  #serveOrRedirect<T extends R | A>(
+    request: C | Q,
     isQuery: boolean,
     run: (shards?: readonly number[] | 'all') => T,
   ): T {
-    if (this.#isWhole) return run();
-    const shards = this.#machine.shardsOf(what);
-    const objection = this.#objectionTo(shards, isQuery);
-    if (objection === undefined) return run(shards);
-    if (this.#machine.refusal === undefined) throw new ShardElsewhere(objection);
-    return this.#machine.refusal(objection) as T;
+    if (this.#servesAllShards) return run();
+    const shards = this.#machine.shardsOf(request);
+    const redirect = this.#redirectFor(shards, isQuery);
+    if (redirect === undefined) return run(shards);
+    if (this.#machine.refusal === undefined) throw new ShardElsewhere(redirect);
+    return this.#machine.refusal(redirect) as T;
   }
 
-  #objectionTo(shards: readonly number[] | 'all', isQuery: boolean): ShardObjection | undefined {
+  #redirectFor(shards: readonly number[] | 'all', isQuery: boolean): ShardObjection | undefined {
     const { table } = this.#shards;
-    const held = this.#transactions.objectionTo(shards, isQuery);
-    if (held !== undefined) return held;
+    const conflict = this.#transactions.objectionTo(shards, isQuery);
+    if (conflict !== undefined) return conflict;
     if (shards === 'all') {
       const [open] = table.open;
-      if (table.isOut) return { why: 'moved', shard: 0, to: table.objectionTo(0)!.to };
+      if (table.isExcluded) return { why: 'moved', shard: 0, to: table.redirectFor(0)!.to };
       return open === undefined ? undefined : { why: 'busy', shard: open.first, to: open.to };
     }
     for (const shard of shards) {
-      const objection = this.#elsewhere(shard);
-      if (objection !== undefined) return objection;
+      const redirect = this.#ownershipRedirect(shard);
+      if (redirect !== undefined) return redirect;
     }
     return undefined;
   }
 
   /** Returns a redirect if the shard is migrating or owned by another group. */
-  #elsewhere(shard: number): ShardObjection | undefined {
-    const objection = this.#shards.table.objectionTo(shard);
-    return objection && { ...objection, shard };
+  #ownershipRedirect(shard: number): ShardObjection | undefined {
+    const redirect = this.#shards.table.redirectFor(shard);
+    return redirect && { ...redirect, shard };
   }
 
-  #changed(): void {
+  #onMetadataChanged(): void {
     const { plan } = this.#shards.table;
-    this.#transactions.giveUp((group) => isLost(plan, group));
-    this.#noteWhole();
-    this.#office?.look();
+    this.#transactions.abandonLostGroups((group) => isGroupLost(plan, group));
+    this.#updateFastPath();
+    this.#leader?.reconcile();
   }
 
-  #noteWhole(): void {
-    const { owned, open, isOut } = this.#shards.table;
-    const isAll = owned[0]?.first === 0 && owned[0].last === this.#machine.shardCount - 1;
-    const isHeld = this.#transactions.held.size > 0;
-    this.#isWhole = isAll && open.length === 0 && !isOut && !isHeld;
-    if (this.#isWhole) this.#changes = undefined;
+  #updateFastPath(): void {
+    const { owned, open, isExcluded } = this.#shards.table;
+    const ownsAllShards = owned[0]?.first === 0 && owned[0].last === this.#machine.shardCount - 1;
+    const hasLocks = this.#transactions.locks.size > 0;
+    this.#servesAllShards = ownsAllShards && open.length === 0 && !isExcluded && !hasLocks;
+    if (this.#servesAllShards) this.#changes = undefined;
     else this.#changes ??= new ShardChanges(this.#machine.shardCount);
   }
 
   #beginRestore(): Restoring {
     return new ShardedRestoring(this.#machine, (packed) => {
-      this.#shards = this.#begun(packed);
+      this.#shards = this.#createMetadata(packed);
       this.#changes = undefined;
       this.#transactions.restore(packed?.transactions);
-      this.#changed();
+      this.#onMetadataChanged();
     });
   }
 }

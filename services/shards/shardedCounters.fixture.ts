@@ -26,7 +26,7 @@ export function shardedCounters(): Shardable<Add, number, { readonly shard: numb
     // One chunk per shard, so that moves have several chunks.
     give({ first, last }, from) {
       const shard = from?.[0] ?? first;
-      const piece = encode([...sums].filter(([held]) => held === shard));
+      const piece = encode([...sums].filter(([candidate]) => candidate === shard));
       return shard === last ? { piece } : { piece, next: Uint8Array.of(shard + 1) };
     },
     take(piece) {
@@ -37,8 +37,8 @@ export function shardedCounters(): Shardable<Add, number, { readonly shard: numb
     },
     snapshot: () => [encode(sums)],
     restore(chunks) {
-      const whole = [...chunks].flatMap((chunk) => [...chunk]);
-      sums = new Map(decode(Uint8Array.from(whole)));
+      const bytes = [...chunks].flatMap((chunk) => [...chunk]);
+      sums = new Map(decode(Uint8Array.from(bytes)));
     },
   };
 }

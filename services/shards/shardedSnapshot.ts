@@ -12,11 +12,11 @@ import type { PackedGroupShards } from './groupShards.js';
 /** The part of a state machine that restores snapshots. */
 type Restorable = Pick<StateMachine<never, unknown>, 'restore' | 'beginRestore'>;
 
-const mark = Uint8Array.of(0xff, 0x53, 0x48, 0x41, 0x52, 0x44, 0x53);
-const headBytes = mark.length + 4;
+const magic = Uint8Array.of(0xff, 0x53, 0x48, 0x41, 0x52, 0x44, 0x53);
+const headerBytes = magic.length + 4;
 
 /** Stands in for a byte array in the JSON text, and gives its length. */
-interface Apart {
+interface BytesPlaceholder {
   readonly '@bytes': number;
 }
 
@@ -26,21 +26,21 @@ export function withTable(
   state: Iterable<Uint8Array>,
 ): Iterable<Uint8Array> {
   if (table === undefined) return state;
-  const apart: Uint8Array[] = [];
+  const byteArrays: Uint8Array[] = [];
   const json = JSON.stringify(table, (_, value: unknown) => {
     if (!(value instanceof Uint8Array)) return value;
-    apart.push(value);
-    return { '@bytes': value.length } satisfies Apart;
+    byteArrays.push(value);
+    return { '@bytes': value.length } satisfies BytesPlaceholder;
   });
   const text = new TextEncoder().encode(json);
-  const head = new Uint8Array(headBytes + text.length);
-  head.set(mark);
-  new DataView(head.buffer).setUint32(mark.length, text.length);
-  head.set(text, headBytes);
+  const header = new Uint8Array(headerBytes + text.length);
+  header.set(magic);
+  new DataView(header.buffer).setUint32(magic.length, text.length);
+  header.set(text, headerBytes);
   return {
     *[Symbol.iterator]() {
-      yield head;
-      yield* apart;
+      yield header;
+      yield* byteArrays;
       yield* state;
     },
   };
@@ -50,61 +50,61 @@ export function withTable(
 export class ShardedRestoring implements Restoring {
   readonly #finish: (table?: PackedGroupShards) => void;
   readonly #state: Restoring;
-  readonly #parts = this.#readTable();
+  readonly #buffers = this.#readTable();
   #table: PackedGroupShards | undefined;
   /** The buffer being filled. Undefined once the remaining bytes belong to the machine. */
-  #part = this.#parts.next().value;
-  #filled = 0;
+  #buffer = this.#buffers.next().value;
+  #filledBytes = 0;
 
   /** `finish` receives the metadata, if any, after the machine is restored. */
   constructor(machine: Restorable, finish: (table?: PackedGroupShards) => void) {
     this.#finish = finish;
-    this.#state = machine.beginRestore?.() ?? restoringWhole(machine);
+    this.#state = machine.beginRestore?.() ?? bufferedRestoring(machine);
   }
 
   push(chunk: Uint8Array): void {
     let rest = chunk;
-    for (let part = this.#part; part !== undefined; part = this.#part) {
-      const some = rest.subarray(0, part.length - this.#filled);
-      part.set(some, this.#filled);
-      this.#filled += some.length;
-      if (this.#filled < part.length) return;
-      rest = rest.subarray(some.length);
-      this.#part = this.#parts.next().value;
-      this.#filled = 0;
+    for (let buffer = this.#buffer; buffer !== undefined; buffer = this.#buffer) {
+      const slice = rest.subarray(0, buffer.length - this.#filledBytes);
+      buffer.set(slice, this.#filledBytes);
+      this.#filledBytes += slice.length;
+      if (this.#filledBytes < buffer.length) return;
+      rest = rest.subarray(slice.length);
+      this.#buffer = this.#buffers.next().value;
+      this.#filledBytes = 0;
     }
     if (rest.length > 0) this.#state.push(rest);
   }
 
   finish(): void {
     // A snapshot without metadata may be shorter than the header.
-    if (this.#filled > 0) this.#state.push(this.#part!.subarray(0, this.#filled));
+    if (this.#filledBytes > 0) this.#state.push(this.#buffer!.subarray(0, this.#filledBytes));
     this.#state.finish();
     this.#finish(this.#table);
   }
 
   /** Yields buffers to fill. The caller fills each one before requesting the next. */
   *#readTable(): Generator<Uint8Array, undefined> {
-    const head = new Uint8Array(headBytes);
-    yield head;
-    if (mark.some((byte, at) => byte !== head[at])) {
-      this.#state.push(head);
+    const header = new Uint8Array(headerBytes);
+    yield header;
+    if (magic.some((byte, offset) => byte !== header[offset])) {
+      this.#state.push(header);
       return;
     }
-    const text = new Uint8Array(new DataView(head.buffer).getUint32(mark.length));
+    const text = new Uint8Array(new DataView(header.buffer).getUint32(magic.length));
     yield text;
-    const apart: Uint8Array[] = [];
+    const byteArrays: Uint8Array[] = [];
     const json = new TextDecoder().decode(text);
     this.#table = JSON.parse(json, (_, value: unknown) => {
-      const { '@bytes': length } = (value ?? {}) as Partial<Apart>;
+      const { '@bytes': length } = (value ?? {}) as Partial<BytesPlaceholder>;
       if (length === undefined) return value;
-      return apart[apart.push(new Uint8Array(length)) - 1];
+      return byteArrays[byteArrays.push(new Uint8Array(length)) - 1];
     }) as PackedGroupShards;
-    yield* apart;
+    yield* byteArrays;
   }
 }
 
-function restoringWhole(machine: Restorable): Restoring {
+function bufferedRestoring(machine: Restorable): Restoring {
   const chunks: Uint8Array[] = [];
   return {
     push: (chunk) => void chunks.push(chunk.slice()),

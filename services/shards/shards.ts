@@ -14,7 +14,7 @@ export interface ShardsContext {
 }
 
 /** How many previous configurations are kept. */
-export const earlierMax = 100;
+export const earlierConfigurationsMax = 100;
 
 /** The chart's guards and actions for `count` shards. */
 function setupFor(count: number) {
@@ -22,7 +22,7 @@ function setupFor(count: number) {
   const configure = assign<ShardsContext, ShardsEvent, undefined, ShardsEvent, never>(
     ({ context: { latest, earlier }, event }) => ({
       latest: nextConfiguration(latest, event, count),
-      earlier: [...earlier, latest].slice(-earlierMax),
+      earlier: [...earlier, latest].slice(-earlierConfigurationsMax),
     }),
   );
   return setup({

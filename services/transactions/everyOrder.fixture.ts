@@ -7,22 +7,26 @@
 import { initialTransition, type SnapshotFrom, transition } from 'xstate';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
-import { reaching, wrongIn } from './everyOrderLaws.fixture.js';
+import { countReaching, findViolation } from './everyOrderLaws.fixture.js';
 import {
-  firstGroup,
-  type Looked,
-  looked,
-  machineOf,
-  Numbered,
-  textOf,
+  type GroupView,
+  Interner,
+  initialGroupState,
+  inspectGroup,
+  restoreGroup,
+  serializeGroup,
 } from './groupStates.fixture.js';
-import { between, eventOf, ordersOf } from './ordersOf.js';
+import { commandsToSend, eventForResponse, middleParticipants } from './ordersOf.js';
 import type { Append } from './shardedTexts.fixture.js';
 import { type TransactionEvent, transactionMachine } from './transaction.js';
-import type { OpenTransaction, TransactionOrder, TransactionVerdict } from './transactionOrder.js';
+import type {
+  TransactionCommand,
+  TransactionRecord,
+  TransactionVerdict,
+} from './transactionOrder.js';
 
 /** The operations to interleave. Shard n starts in group n. */
-export interface Story {
+export interface Scenario {
   /** For each transaction, the shards to which it appends its number. */
   readonly transactions: readonly (readonly number[])[];
   /** Shards that each receive one non-transactional write of a letter, in sequence. */
@@ -31,14 +35,14 @@ export interface Story {
   readonly moves?: readonly (readonly [shard: number, to: number])[];
 }
 
-export interface Explored {
-  readonly worlds: number;
+export interface ExplorationResult {
+  readonly stateCount: number;
   /** The first invariant violation found, if any. */
-  readonly wrong?: string;
+  readonly violation?: string;
 }
 
-type Answered = { readonly '@transactions': TransactionVerdict<string> };
-type Chart = Pick<SnapshotFrom<typeof transactionMachine>, 'value' | 'context'>;
+type TransactionResult = { readonly '@transactions': TransactionVerdict<string> };
+type CoordinatorState = Pick<SnapshotFrom<typeof transactionMachine>, 'value' | 'context'>;
 
 interface World {
   /** The interned state of each group. */
@@ -56,31 +60,31 @@ interface World {
 const letters = 'abcdef';
 
 /** Explores every reachable state, and stops at the first violation. */
-export function explore(story: Story): Explored {
-  return new Exploration(story).run();
+export function explore(scenario: Scenario): ExplorationResult {
+  return new Exploration(scenario).run();
 }
 
 class Exploration {
-  readonly #story: Story;
-  readonly #groups = new Numbered();
-  readonly #charts = new Numbered();
+  readonly #scenario: Scenario;
+  readonly #groups = new Interner();
+  readonly #coordinatorStates = new Interner();
   /** Memoizes the effect of a command on a group state. */
-  readonly #applied = new Map<string, readonly [group: number, answer: unknown]>();
-  readonly #stepped = new Map<string, number>();
-  readonly #texts = new Map<number, Looked>();
-  readonly #seen = new Map<string, number>();
+  readonly #applyCache = new Map<string, readonly [group: number, answer: unknown]>();
+  readonly #stepCache = new Map<string, number>();
+  readonly #viewCache = new Map<number, GroupView>();
+  readonly #worldIds = new Map<string, number>();
   readonly #worlds: World[] = [];
-  readonly #comesFrom: number[][] = [];
+  readonly #predecessors: number[][] = [];
 
-  constructor(story: Story) {
-    this.#story = story;
+  constructor(scenario: Scenario) {
+    this.#scenario = scenario;
   }
 
-  run(): Explored {
-    const { transactions, moves = [] } = this.#story;
-    this.#reach(
+  run(): ExplorationResult {
+    const { transactions, moves = [] } = this.#scenario;
+    this.#visit(
       {
-        groups: [0, 1, 2].map((shard) => this.#groups.numberOf(firstGroup(shard))),
+        groups: [0, 1, 2].map((shard) => this.#groups.numberOf(initialGroupState(shard))),
         begun: transactions.map(() => null),
         moving: moves.map(() => null),
         before: {},
@@ -89,146 +93,166 @@ class Exploration {
       },
       -1,
     );
-    const free: number[] = [];
-    for (let at = 0; at < this.#worlds.length; at++) {
-      const world = this.#worlds[at]!;
-      const looked = world.groups.map((group) => this.#look(group));
-      const wrong = wrongIn(world, looked, transactions);
-      if (wrong !== undefined) return { worlds: this.#worlds.length, wrong };
-      if (looked.every(({ isFree }) => isFree)) free.push(at);
-      for (const next of this.#next(world)) this.#reach(next, at);
+    const quiescent: number[] = [];
+    for (let position = 0; position < this.#worlds.length; position++) {
+      const world = this.#worlds[position]!;
+      const views = world.groups.map((group) => this.#viewOf(group));
+      const violation = findViolation(world, views, transactions);
+      if (violation !== undefined) return { stateCount: this.#worlds.length, violation };
+      if (views.every(({ isQuiescent: isFree }) => isFree)) quiescent.push(position);
+      for (const next of this.#successors(world)) this.#visit(next, position);
     }
-    const isStuck = reaching(this.#comesFrom, free) < this.#worlds.length;
-    return { worlds: this.#worlds.length, ...(isStuck && { wrong: 'a lock is never released' }) };
+    const isStuck = countReaching(this.#predecessors, quiescent) < this.#worlds.length;
+    return {
+      stateCount: this.#worlds.length,
+      ...(isStuck && { violation: 'a lock is never released' }),
+    };
   }
 
-  #reach(world: World, from: number): void {
-    const name = JSON.stringify(world);
-    const known = this.#seen.get(name) ?? this.#worlds.length;
-    if (known === this.#worlds.length) {
-      this.#seen.set(name, known);
+  #visit(world: World, from: number): void {
+    const key = JSON.stringify(world);
+    const id = this.#worldIds.get(key) ?? this.#worlds.length;
+    if (id === this.#worlds.length) {
+      this.#worldIds.set(key, id);
       this.#worlds.push(world);
-      this.#comesFrom.push([]);
+      this.#predecessors.push([]);
     }
-    if (from >= 0) this.#comesFrom[known]!.push(from);
+    if (from >= 0) this.#predecessors[id]!.push(from);
   }
 
-  *#next(world: World): Generator<World> {
-    for (const t of this.#story.transactions.keys()) {
-      yield* world.begun[t] === null ? this.#begin(world, t) : this.#drive(world, t);
+  *#successors(world: World): Generator<World> {
+    for (const transactionIndex of this.#scenario.transactions.keys()) {
+      yield* world.begun[transactionIndex] === null
+        ? this.#begin(world, transactionIndex)
+        : this.#coordinate(world, transactionIndex);
     }
-    for (const m of world.moving.keys()) yield* this.#move(world, m);
+    for (const moveIndex of world.moving.keys()) yield* this.#move(world, moveIndex);
     yield* this.#write(world);
   }
 
-  #partsOf(t: number) {
-    return this.#story.transactions[t]!.map((shard) => {
-      const command: Append = { shard, text: `${t}` };
+  #partsOf(transactionIndex: number) {
+    return this.#scenario.transactions[transactionIndex]!.map((shard) => {
+      const command: Append = { shard, text: `${transactionIndex}` };
       return { group: `${shard}`, commands: [command] };
     });
   }
 
-  *#begin(world: World, t: number): Generator<World> {
-    const parts = this.#partsOf(t);
-    const [groups, answer] = this.#order(world, parts[0]!.group, { order: 'begin', parts });
-    if (answer.verdict !== 'begun') return;
-    const chart = this.#chartOf(parts);
+  *#begin(world: World, transactionIndex: number): Generator<World> {
+    const parts = this.#partsOf(transactionIndex);
+    const [groups, result] = this.#applyTransactionCommand(world, parts[0]!.group, {
+      order: 'begin',
+      parts,
+    });
+    if (result.verdict !== 'begun') return;
+    const coordinator = this.#initialCoordinator(parts);
     yield {
       ...world,
       groups,
-      begun: world.begun.with(t, [answer.transaction, [chart]]),
-      before: { ...world.before, [t]: world.ended },
+      begun: world.begun.with(transactionIndex, [result.transaction, [coordinator]]),
+      before: { ...world.before, [transactionIndex]: world.ended },
       index: world.index + 1,
     };
   }
 
-  *#drive(world: World, t: number): Generator<World> {
-    const [transaction, charts] = world.begun[t]!;
-    const parts = this.#partsOf(t);
-    const lowest = world.groups[Number(parts[0]!.group)]!;
-    const floors = new Set([transaction, this.#look(lowest).floor]);
-    for (const number of charts) {
-      const chart = JSON.parse(this.#charts.all[number]!) as Chart;
-      yield this.#learn(world, t, number, { type: 'late' });
+  *#coordinate(world: World, transactionIndex: number): Generator<World> {
+    const [transaction, coordinators] = world.begun[transactionIndex]!;
+    const parts = this.#partsOf(transactionIndex);
+    const firstParticipant = world.groups[Number(parts[0]!.group)]!;
+    const floors = new Set([transaction, this.#viewOf(firstParticipant).floor]);
+    for (const stateId of coordinators) {
+      const coordinator = JSON.parse(this.#coordinatorStates.all[stateId]!) as CoordinatorState;
+      yield this.#deliver(world, transactionIndex, stateId, { type: 'late' });
       for (const floor of floors) {
-        const open: OpenTransaction<Append> = { transaction, parts };
-        const orders = ordersOf<Append, string>(chart, open, floor);
-        for (const [group, order] of orders) {
-          const [groups, answer] = this.#order(world, group, order);
-          yield this.#learn({ ...world, groups }, t, number, eventOf(group, answer));
+        const open: TransactionRecord<Append> = { transaction, parts };
+        const commands = commandsToSend<Append, string>(coordinator, open, floor);
+        for (const [group, order] of commands) {
+          const [groups, result] = this.#applyTransactionCommand(world, group, order);
+          yield this.#deliver(
+            { ...world, groups },
+            transactionIndex,
+            stateId,
+            eventForResponse(group, result),
+          );
         }
       }
     }
   }
 
   /** Delivers an event to a coordinator. Its previous state stays active as a stale coordinator. */
-  #learn(world: World, t: number, chart: number, event: TransactionEvent): World {
-    const [name, charts] = world.begun[t]!;
-    const next = this.#step(chart, event);
-    const isOver = this.#charts.all[next]!.startsWith('{"value":"ended"');
-    if (isOver || charts.includes(next)) return world;
-    const known = [...charts, next].sort((a, b) => a - b);
-    const isDone = event.type === 'decided' && event.isDone && !world.ended.includes(`${t}`);
+  #deliver(
+    world: World,
+    transactionIndex: number,
+    coordinator: number,
+    event: TransactionEvent,
+  ): World {
+    const [id, coordinators] = world.begun[transactionIndex]!;
+    const next = this.#step(coordinator, event);
+    const isOver = this.#coordinatorStates.all[next]!.startsWith('{"value":"ended"');
+    if (isOver || coordinators.includes(next)) return world;
+    const nextCoordinators = [...coordinators, next].sort((a, b) => a - b);
+    const isDone =
+      event.type === 'decided' && event.isDone && !world.ended.includes(`${transactionIndex}`);
     return {
       ...world,
-      begun: world.begun.with(t, [name, known]),
-      ended: isDone ? sorted(`${world.ended}${t}`) : world.ended,
+      begun: world.begun.with(transactionIndex, [id, nextCoordinators]),
+      ended: isDone ? sorted(`${world.ended}${transactionIndex}`) : world.ended,
     };
   }
 
-  *#move(world: World, m: number): Generator<World> {
-    const [shard, to] = this.#story.moves![m]!;
+  *#move(world: World, moveIndex: number): Generator<World> {
+    const [shard, to] = this.#scenario.moves![moveIndex]!;
     const shards = { first: shard, last: shard };
-    const drive = world.moving[m]!;
-    if (drive === null) {
+    const moveState = world.moving[moveIndex]!;
+    if (moveState === null) {
       const order = { order: 'begin', ...shards, to: `${to}` } as const;
-      const [groups, answer] = this.#shardOrder(world, shard, order);
-      if (answer.verdict !== 'begun') return;
-      const moving = world.moving.with(m, [answer.move, '']);
+      const [groups, result] = this.#applyShardCommand(world, shard, order);
+      if (result.verdict !== 'begun') return;
+      const moving = world.moving.with(moveIndex, [result.move, '']);
       yield { ...world, groups, moving, index: world.index + 1 };
       return;
     }
-    const [move, outcome] = drive;
+    const [move, outcome] = moveState;
     if (outcome !== '') {
       const order = { order: 'end', move, isTaken: outcome === 'taken' } as const;
-      yield { ...world, groups: this.#shardOrder(world, shard, order)[0] };
+      yield { ...world, groups: this.#applyShardCommand(world, shard, order)[0] };
       return;
     }
     // The mover waits until the shard is unlocked, or aborts the move.
-    if (this.#look(world.groups[shard]!).held.includes(shard)) {
+    if (this.#viewOf(world.groups[shard]!).locked.includes(shard)) {
       const order = { order: 'end', move, isTaken: false } as const;
-      yield { ...world, groups: this.#shardOrder(world, shard, order)[0] };
+      yield { ...world, groups: this.#applyShardCommand(world, shard, order)[0] };
       return;
     }
     const bytes = new TextEncoder().encode(
-      JSON.stringify({ [shard]: this.#look(world.groups[shard]!).texts[shard] ?? '' }),
+      JSON.stringify({ [shard]: this.#viewOf(world.groups[shard]!).texts[shard] ?? '' }),
     );
-    const known = { from: `${shard}`, move, floor: move, attempt: 1 };
-    const decide = { order: 'decide', ...known, ...shards, pieces: 1, bytes } as const;
-    const [groups, { verdict }] = this.#shardOrder(world, to, decide);
+    const moveIdentity = { from: `${shard}`, move, floor: move, attempt: 1 };
+    const decide = { order: 'decide', ...moveIdentity, ...shards, pieces: 1, bytes } as const;
+    const [groups, { verdict }] = this.#applyShardCommand(world, to, decide);
     if (verdict !== 'taken' && verdict !== 'refused') return;
-    yield { ...world, groups, moving: world.moving.with(m, [move, verdict]) };
+    yield { ...world, groups, moving: world.moving.with(moveIndex, [move, verdict]) };
   }
 
   *#write(world: World): Generator<World> {
-    const { writes = [] } = this.#story;
-    const letter = letters[world.ended.split('').filter((one) => letters.includes(one)).length]!;
+    const { writes = [] } = this.#scenario;
+    const letter =
+      letters[world.ended.split('').filter((character) => letters.includes(character)).length]!;
     const shard = writes[letters.indexOf(letter)];
     if (shard === undefined) return;
     for (const group of world.groups.keys()) {
-      const [groups, answer] = this.#apply(world, group, { shard, text: letter });
-      if (answer === 'elsewhere') continue;
+      const [groups, result] = this.#apply(world, group, { shard, text: letter });
+      if (result === 'elsewhere') continue;
       const before = { ...world.before, [letter]: world.ended };
       yield { ...world, groups, before, ended: sorted(world.ended + letter) };
     }
   }
 
-  #order(world: World, group: string, order: TransactionOrder<Append, string>) {
-    const [groups, answer] = this.#apply(world, Number(group), { '@transactions': order });
-    return [groups, (answer as Answered)['@transactions']] as const;
+  #applyTransactionCommand(world: World, group: string, order: TransactionCommand<Append, string>) {
+    const [groups, result] = this.#apply(world, Number(group), { '@transactions': order });
+    return [groups, (result as TransactionResult)['@transactions']] as const;
   }
 
-  #shardOrder(world: World, group: number, order: ShardOrder) {
+  #applyShardCommand(world: World, group: number, order: ShardOrder) {
     const bytes = order.order === 'decide' && btoa(String.fromCharCode(...order.bytes));
     const command = { '@shards': bytes === false ? order : { ...order, bytes } };
     return this.#apply(world, group, command) as readonly [readonly number[], ShardVerdict];
@@ -236,55 +260,58 @@ class Exploration {
 
   /** Applies a command to one group. Returns the new group states and the result. */
   #apply({ groups, index }: World, group: number, command: unknown) {
-    const name = `${groups[group]} ${index} ${JSON.stringify(command)}`;
-    const known = this.#applied.get(name) ?? this.#applyNow(group, groups[group]!, command, index);
-    this.#applied.set(name, known);
-    return [groups.with(group, known[0]), known[1]] as const;
+    const key = `${groups[group]} ${index} ${JSON.stringify(command)}`;
+    const cached =
+      this.#applyCache.get(key) ?? this.#applyUncached(group, groups[group]!, command, index);
+    this.#applyCache.set(key, cached);
+    return [groups.with(group, cached[0]), cached[1]] as const;
   }
 
-  #applyNow(group: number, state: number, command: unknown, index: number) {
-    const machine = machineOf(group, this.#groups.all[state]!);
-    let answer: unknown = 'elsewhere';
+  #applyUncached(group: number, state: number, command: unknown, index: number) {
+    const machine = restoreGroup(group, this.#groups.all[state]!);
+    let result: unknown = 'elsewhere';
     try {
-      answer = machine.apply(command, { index, at: 0, term: 1 } as AppliedEntry);
+      result = machine.apply(command, { index, at: 0, term: 1 } as AppliedEntry);
     } catch {
       // The shard is locked, or belongs to another group.
     }
-    return [this.#groups.numberOf(textOf(machine)), answer] as const;
+    return [this.#groups.numberOf(serializeGroup(machine)), result] as const;
   }
 
-  #chartOf(parts: OpenTransaction<Append>['parts']): number {
-    const input = { between: between({ transaction: 0, parts }) };
-    return this.#numberOf(initialTransition(transactionMachine, input)[0]);
+  #initialCoordinator(parts: TransactionRecord<Append>['parts']): number {
+    const input = { between: middleParticipants({ transaction: 0, parts }) };
+    return this.#internCoordinator(initialTransition(transactionMachine, input)[0]);
   }
 
   /** Interns a coordinator state. Clears irrelevant context first, to shrink the state space. */
-  #numberOf({ value, context }: Chart): number {
-    const isDecided = context.isDone !== undefined;
-    const toHold = isDecided || context.isRefused ? [] : context.toHold;
-    const known = { ...context, toHold, isRefused: !isDecided && context.isRefused };
-    return this.#charts.numberOf(JSON.stringify({ value, context: known }));
+  #internCoordinator({ value, context }: CoordinatorState): number {
+    const isDecided = context.isCommitted !== undefined;
+    const toPrepare = isDecided || context.mustAbort ? [] : context.toPrepare;
+    const normalized = { ...context, toPrepare, mustAbort: !isDecided && context.mustAbort };
+    return this.#coordinatorStates.numberOf(JSON.stringify({ value, context: normalized }));
   }
 
   /** Runs one coordinator transition, skipping over backoff. */
-  #step(chart: number, event: TransactionEvent): number {
-    const name = `${chart} ${JSON.stringify(event)}`;
-    const known = this.#stepped.get(name);
-    if (known !== undefined) return known;
-    const { value, context } = JSON.parse(this.#charts.all[chart]!) as Chart;
+  #step(coordinator: number, event: TransactionEvent): number {
+    const key = `${coordinator} ${JSON.stringify(event)}`;
+    const cached = this.#stepCache.get(key);
+    if (cached !== undefined) return cached;
+    const { value, context } = JSON.parse(
+      this.#coordinatorStates.all[coordinator]!,
+    ) as CoordinatorState;
     const machine = transactionMachine;
-    let at = machine.resolveState({ value, context });
-    if (event.type === 'late') [at] = transition(machine, at, { type: 'lost' });
-    [at] = transition(machine, at, event);
-    if (at.value === 'resting') [at] = transition(machine, at, { type: 'wake' });
-    this.#stepped.set(name, this.#numberOf(at));
-    return this.#stepped.get(name)!;
+    let snapshot = machine.resolveState({ value, context });
+    if (event.type === 'late') [snapshot] = transition(machine, snapshot, { type: 'lost' });
+    [snapshot] = transition(machine, snapshot, event);
+    if (snapshot.value === 'resting') [snapshot] = transition(machine, snapshot, { type: 'wake' });
+    this.#stepCache.set(key, this.#internCoordinator(snapshot));
+    return this.#stepCache.get(key)!;
   }
 
-  #look(group: number): Looked {
-    const known = this.#texts.get(group) ?? looked(this.#groups.all[group]!);
-    this.#texts.set(group, known);
-    return known;
+  #viewOf(group: number): GroupView {
+    const cached = this.#viewCache.get(group) ?? inspectGroup(this.#groups.all[group]!);
+    this.#viewCache.set(group, cached);
+    return cached;
   }
 }
 

@@ -1,8 +1,8 @@
 /** Model-checks cross-group transactions over every interleaving of events. */
 import { describe, expect, it } from 'vitest';
-import { explore, type Story } from './everyOrder.fixture.js';
+import { explore, type Scenario } from './everyOrder.fixture.js';
 
-const stories: Readonly<Record<string, Story>> = {
+const scenarios: Readonly<Record<string, Scenario>> = {
   'one transaction over three groups, with writes': { transactions: [[0, 1, 2]], writes: [2, 0] },
   'two transactions over two groups, with writes': {
     transactions: [
@@ -35,9 +35,9 @@ const stories: Readonly<Record<string, Story>> = {
 };
 
 describe('cross-group transactions', () => {
-  it.each(Object.entries(stories))('are atomic and terminate: %s', (_, story) => {
-    const { worlds, wrong } = explore(story);
-    expect(wrong).toBeUndefined();
-    expect(worlds).toBeGreaterThan(100);
+  it.each(Object.entries(scenarios))('are atomic and terminate: %s', (_, scenario) => {
+    const { stateCount, violation } = explore(scenario);
+    expect(violation).toBeUndefined();
+    expect(stateCount).toBeGreaterThan(100);
   });
 });

@@ -3,19 +3,19 @@
  * in every order. Groups are real state machines, and the servers that answer may be stale.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { objectionIn } from '../shards/shardable.js';
+import { parseRedirect } from '../shards/shardable.js';
 import type { ShardReading } from '../shards/shardChanges.js';
 import { jsonShardCodec } from '../shards/shardCodec.js';
 import type { ShardedStateMachine } from '../shards/sharded.js';
 import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
-import { firstGroup, machineOf, textOf } from './groupStates.fixture.js';
+import { initialGroupState, restoreGroup, serializeGroup } from './groupStates.fixture.js';
 import { type Look, readTransaction } from './readTransaction.js';
-import type { TransactionOrder, TransactionVerdict } from './transactionOrder.js';
+import type { TransactionCommand, TransactionVerdict } from './transactionOrder.js';
 
 type Machine = ShardedStateMachine<any, any, any, any>;
 
 /** Concurrent activity in the groups. Other steps may interleave at each `yield`. */
-export type Happening = (groups: Groups) => Generator<void, void>;
+export type Activity = (groups: Groups) => Generator<void, void>;
 
 const groupCount = 3;
 
@@ -29,23 +29,23 @@ export class Groups {
   texts: readonly string[] = Array.from({ length: groupCount }, () => '');
 
   /** Whether past states are recorded, for stale reads. */
-  readonly #isKept: boolean;
+  readonly #keepsHistory: boolean;
 
-  constructor(isKept: boolean) {
-    this.#isKept = isKept;
+  constructor(keepsHistory: boolean) {
+    this.#keepsHistory = keepsHistory;
     for (let group = 0; group < groupCount; group++) {
       this.#states.push([]);
-      this.#start(group, firstGroup(group));
+      this.#start(group, initialGroupState(group));
     }
   }
 
   /** Simulates a new leader whose state was restored from a snapshot. */
   restart(group: number): void {
-    this.#start(group, textOf(this.#machines[group]!));
+    this.#start(group, serializeGroup(this.#machines[group]!));
   }
 
   #start(group: number, state: string): void {
-    const machine = machineOf(group, state) as Machine;
+    const machine = restoreGroup(group, state) as Machine;
     machine.tick!(0, ++this.#index);
     this.#machines[group] = machine;
     this.#states[group]!.push([this.#index, state]);
@@ -57,15 +57,18 @@ export class Groups {
     try {
       return this.#machines[group]!.apply(command, entry);
     } catch (error) {
-      if (objectionIn(error) === undefined) throw error;
+      if (parseRedirect(error) === undefined) throw error;
       return undefined;
     } finally {
-      const state = this.#isKept ? textOf(this.#machines[group]!) : '';
+      const state = this.#keepsHistory ? serializeGroup(this.#machines[group]!) : '';
       this.#states[group]!.push([this.#index, state]);
     }
   }
 
-  transact(group: number, order: TransactionOrder<unknown, unknown>): TransactionVerdict<unknown> {
+  transact(
+    group: number,
+    order: TransactionCommand<unknown, unknown>,
+  ): TransactionVerdict<unknown> {
     const { transactions } = jsonShardCodec;
     return transactions!.readAnswer(this.apply(group, transactions!.order(order)))!;
   }
@@ -75,14 +78,14 @@ export class Groups {
   }
 
   /** Serializes a shard for transfer to another group. */
-  pieceOf(group: number, shard: number): Uint8Array {
+  chunkOf(group: number, shard: number): Uint8Array {
     const machine = this.#machines[group] as unknown as {
       give(shards: object): { piece: Uint8Array };
     };
     return machine.give({ first: shard, last: shard }).piece;
   }
 
-  isHeld(group: number, shard: number): boolean {
+  isLocked(group: number, shard: number): boolean {
     const { transactions = [] } = this.#machines[group]!.query!(jsonShardCodec.statusQuery);
     return transactions.some(({ shards }: { shards: number[] }) => shards.includes(shard));
   }
@@ -93,60 +96,60 @@ export class Groups {
 
   /** The group that owns the shard, including while it migrates away. */
   ownerOf(shard: number): number {
-    const has = ({ first, last }: { first: number; last: number }) =>
+    const containsShard = ({ first, last }: { first: number; last: number }) =>
       first <= shard && shard <= last;
-    return this.#machines.findIndex((machine) => machine.shardStatus().owned.some(has));
+    return this.#machines.findIndex((machine) => machine.shardStatus().owned.some(containsShard));
   }
 
   /** The number of states that a group has gone through. */
-  statesOf(group: number): number {
+  stateCountOf(group: number): number {
     return this.#states[group]!.length;
   }
 
   /** Reads from a server that lags by `behind` entries. */
-  lookAt(group: number, shard: number, behind: number): Look<string> {
+  readAt(group: number, shard: number, behind: number): Look<string> {
     const [index, state] = this.#states[group]!.at(-1 - behind)!;
     try {
-      const machine = behind === 0 ? this.#machines[group]! : machineOf(group, state);
+      const machine = behind === 0 ? this.#machines[group]! : restoreGroup(group, state);
       return { index, answer: machine.query!({ shard }) as string };
     } catch {
       return 'elsewhere';
     }
   }
 
-  isSame(group: number, reading: ShardReading): boolean {
+  validate(group: number, reading: ShardReading): boolean {
     const { readings } = jsonShardCodec;
     return readings!.readAnswer(this.#machines[group]!.query!(readings!.query([reading])))![0]!;
   }
 }
 
-export interface Reads {
+export interface ReadResults {
   /** The number of runs whose first attempt succeeded (`read`) or conflicted (`changing`). */
   readonly counts: Readonly<Record<'read' | 'changing', number>>;
   /** Results that match no single point in time. */
-  readonly wrong: readonly string[];
+  readonly violations: readonly string[];
 }
 
 /** Tries every interleaving. The servers that are read may lag by up to `behindMax` entries. */
-export function everyRead(
+export function exploreReads(
   shards: readonly number[],
-  happenings: readonly Happening[],
+  activities: readonly Activity[],
   behindMax = 0,
-): Reads {
+): ReadResults {
   const counts = { read: 0, changing: 0 };
-  const wrong = new Set<string>();
-  everyChoice((choose) => {
-    const { seen, moments } = play({ shards, happenings, behindMax, choose });
+  const violations = new Set<string>();
+  forEachChoiceSequence((choose) => {
+    const { seen, moments: observedStates } = play({ shards, activities, behindMax, choose });
     counts[seen === 'changing' ? 'changing' : 'read']++;
-    if (seen === 'changing' || moments.has(seen)) return;
-    wrong.add(`read ${seen}, but the states were ${[...moments].join(' or ')}`);
+    if (seen === 'changing' || observedStates.has(seen)) return;
+    violations.add(`read ${seen}, but the states were ${[...observedStates].join(' or ')}`);
   });
-  return { counts, wrong: [...wrong] };
+  return { counts, violations: [...violations] };
 }
 
-interface Played {
+interface RunOptions {
   readonly shards: readonly number[];
-  readonly happenings: readonly Happening[];
+  readonly activities: readonly Activity[];
   readonly behindMax: number;
   /** Returns an integer in [0, count). */
   readonly choose: (count: number) => number;
@@ -156,12 +159,12 @@ interface Played {
  * Runs one interleaving. Returns the reader's result and all states that existed during the read.
  * The run ends at a retry, which is equivalent to a new reader.
  */
-function play({ shards, happenings, behindMax, choose }: Played) {
+function play({ shards, activities, behindMax, choose }: RunOptions) {
   const groups = new Groups(behindMax > 0);
-  const moments = new Set<string>();
+  const observedStates = new Set<string>();
   let seen: string | undefined;
   /** The reader's pending requests, delivered in FIFO or LIFO order. */
-  const asked: (() => void)[] = [];
+  const pendingRequests: (() => void)[] = [];
   const isReversed = choose(2) === 1;
   const begin = () => {
     let attempts = 0;
@@ -175,46 +178,51 @@ function play({ shards, happenings, behindMax, choose }: Played) {
           shards: [shard],
         }));
       },
-      look: (part: { group: string; query: number }, isFirst: boolean, told: (l: any) => void) => {
-        asked.push(() => {
+      look: (
+        part: { group: string; query: number },
+        isFirst: boolean,
+        onRead: (l: any) => void,
+      ) => {
+        pendingRequests.push(() => {
           const group = Number(part.group);
-          const states = isFirst ? Math.min(groups.statesOf(group), behindMax + 1) : 1;
-          told(groups.lookAt(group, part.query, choose(states)));
+          const states = isFirst ? Math.min(groups.stateCountOf(group), behindMax + 1) : 1;
+          onRead(groups.readAt(group, part.query, choose(states)));
         });
       },
       join: JSON.stringify,
-      isSame: (group: string, reading: ShardReading, heard: (is: boolean) => void) => {
-        asked.push(() => heard(groups.isSame(Number(group), reading)));
+      isSame: (group: string, reading: ShardReading, onValidated: (isValid: boolean) => void) => {
+        pendingRequests.push(() => onValidated(groups.validate(Number(group), reading)));
       },
     };
     readTransaction<number, string, string>(options, (outcome) => {
       seen = (outcome as Extract<typeof outcome, { type: 'read' }>).whole;
     });
   };
-  asked.push(begin);
-  const under = happenings.map((happening) => happening(groups));
+  pendingRequests.push(begin);
+  const running = activities.map((activity) => activity(groups));
   let hasBegun = false;
   while (seen === undefined) {
-    const chosen = choose(under.length + 1);
-    if (chosen === under.length) {
+    const chosen = choose(running.length + 1);
+    if (chosen === running.length) {
       hasBegun = true;
-      (isReversed ? asked.pop()! : asked.shift()!)();
-    } else if (under[chosen]!.next().done) under.splice(chosen, 1);
-    if (hasBegun) moments.add(JSON.stringify(shards.map((shard) => groups.texts[shard])));
+      (isReversed ? pendingRequests.pop()! : pendingRequests.shift()!)();
+    } else if (running[chosen]!.next().done) running.splice(chosen, 1);
+    if (hasBegun) observedStates.add(JSON.stringify(shards.map((shard) => groups.texts[shard])));
   }
-  return { seen, moments };
+  return { seen, moments: observedStates };
 }
 
 /** Calls `run` once for every possible sequence of choices. */
-function everyChoice(run: (choose: (count: number) => number) => void): void {
-  const made: { chosen: number; readonly count: number }[] = [];
+function forEachChoiceSequence(run: (choose: (count: number) => number) => void): void {
+  const choices: { chosen: number; readonly count: number }[] = [];
   do {
-    let at = 0;
+    let depth = 0;
     run((count) => {
-      if (at === made.length) made.push({ chosen: 0, count });
-      return made[at++]!.chosen;
+      if (depth === choices.length) choices.push({ chosen: 0, count });
+      return choices[depth++]!.chosen;
     });
-    while (made.length > 0 && made.at(-1)!.chosen === made.at(-1)!.count - 1) made.pop();
-    if (made.length > 0) made.at(-1)!.chosen++;
-  } while (made.length > 0);
+    while (choices.length > 0 && choices.at(-1)!.chosen === choices.at(-1)!.count - 1)
+      choices.pop();
+    if (choices.length > 0) choices.at(-1)!.chosen++;
+  } while (choices.length > 0);
 }

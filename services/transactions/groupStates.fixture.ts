@@ -3,59 +3,59 @@ import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { PackedGroupShards } from '../shards/groupShards.js';
 import { sharded } from '../shards/sharded.js';
 import { withTable } from '../shards/shardedSnapshot.js';
-import { firstShards } from '../shards/shardTable.js';
+import { initialShardTable } from '../shards/shardTable.js';
 import { type Append, shardedTexts } from './shardedTexts.fixture.js';
-import { type PackedTransactions, TransactionTable } from './transactionTable.js';
+import { type PackedTransactions, Participant } from './transactionTable.js';
 
 type Group = StateMachine<any, any, any, any>;
 
 /** Interns strings as consecutive integers. */
-export class Numbered {
+export class Interner {
   readonly #numbers = new Map<string, number>();
   readonly all: string[] = [];
 
   numberOf(value: string): number {
-    const known = this.#numbers.get(value);
-    if (known !== undefined) return known;
+    const existing = this.#numbers.get(value);
+    if (existing !== undefined) return existing;
     this.#numbers.set(value, this.all.length);
     return this.all.push(value) - 1;
   }
 }
 
 /** The parts of a group's state that the invariants inspect. */
-export interface Looked {
+export interface GroupView {
   readonly texts: Readonly<Record<number, string>>;
-  readonly isFree: boolean;
+  readonly isQuiescent: boolean;
   readonly floor: number;
   /** The shards that transactions have locked. */
-  readonly held: readonly number[];
+  readonly locked: readonly number[];
   readonly owned: readonly number[];
 }
 
 const neighbours = { execute: () => Promise.reject(new Error('These groups have no leader.')) };
 
-export function machineOf(group: number, state: string): Group {
+export function restoreGroup(group: number, state: string): Group {
   const machine = sharded(shardedTexts(), { group: `${group}`, isFirst: false, neighbours });
   machine.restore([Uint8Array.from(state, (character) => character.charCodeAt(0))]);
   return machine;
 }
 
-export function textOf(machine: Pick<Group, 'snapshot'>): string {
+export function serializeGroup(machine: Pick<Group, 'snapshot'>): string {
   return [...machine.snapshot()].map((chunk) => String.fromCharCode(...chunk)).join('');
 }
 
 /** The initial state of a group that owns one shard. */
-export function firstGroup(shard: number): string {
-  const table = firstShards([{ first: shard, last: shard }]);
-  return textOf({ snapshot: () => withTable(table, shardedTexts().snapshot()) });
+export function initialGroupState(shard: number): string {
+  const table = initialShardTable([{ first: shard, last: shard }]);
+  return serializeGroup({ snapshot: () => withTable(table, shardedTexts().snapshot()) });
 }
 
 /** A stub: the participant built on it is only inspected. */
 const runner = {
   ...shardedTexts(),
   group: '',
-  life: () => undefined,
-  objectionTo: () => undefined,
+  incarnation: () => undefined,
+  redirectFor: () => undefined,
   refuses: () => undefined,
   run: () => '',
 };
@@ -63,19 +63,21 @@ const runner = {
 /** The length of the marker that starts a snapshot with a shard table. */
 const markBytes = 7;
 
-export function looked(state: string): Looked {
-  const codeAt = (place: number) => state.charCodeAt(markBytes + place);
+export function inspectGroup(state: string): GroupView {
+  const codeAt = (offset: number) => state.charCodeAt(markBytes + offset);
   const length = codeAt(0) * 2 ** 24 + codeAt(1) * 2 ** 16 + codeAt(2) * 2 ** 8 + codeAt(3);
   const start = markBytes + 4;
   const table = JSON.parse(state.slice(start, start + length)) as PackedGroupShards;
   const texts = JSON.parse(state.slice(start + length)) as Record<number, string>;
   const packed = table.transactions as PackedTransactions<Append, string> | undefined;
   const { open = [], sources = [] } = packed ?? {};
-  const { floor, held } = new TransactionTable<Append, string>(runner, packed);
-  const isHeld = sources.some(({ known }) => known.some(([, { state: is }]) => is === 'held'));
-  const isFree = open.length === 0 && table.open.length === 0 && !isHeld;
+  const { lowWatermark: floor, locks: held } = new Participant<Append, string>(runner, packed);
+  const isLocked = sources.some(({ known }) =>
+    known.some(([, { state: recordState }]) => recordState === 'held'),
+  );
+  const isQuiescent = open.length === 0 && table.open.length === 0 && !isLocked;
   const owned = table.owned.flatMap(({ first, last }) =>
     Array.from({ length: last - first + 1 }, (_, i) => first + i),
   );
-  return { texts, isFree, floor, held: [...held.keys()], owned };
+  return { texts, isQuiescent, floor, locked: [...held.keys()], owned };
 }

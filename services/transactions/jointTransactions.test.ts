@@ -8,7 +8,7 @@ import { JointTransactions } from './jointTransactions.js';
 import { type Append, shardedTexts } from './shardedTexts.fixture.js';
 import { SignsOfLife } from './signsOfLife.js';
 import type { Transacted } from './transact.js';
-import type { TransactionOrder, TransactionVerdict } from './transactionOrder.js';
+import type { TransactionCommand, TransactionVerdict } from './transactionOrder.js';
 
 const codec = jsonShardCodec.transactions!;
 const neighbours = { execute: () => Promise.reject(new Error('These groups have no leader.')) };
@@ -16,27 +16,31 @@ const [roundMs, timeoutMs] = [4, 1_000];
 
 let clock: ManualClock;
 let groups: Record<string, ShardedStateMachine<any, any, any, any>>;
-let orders: string[];
+let appliedCommands: string[];
 /** When each group last began a transaction. */
 let begunMs: Record<string, number>;
 /** A group that does not respond. */
-let silent: string | undefined;
-let signs: SignsOfLife<Append, string>;
-let joint: JointTransactions<Append, string>;
+let unresponsiveGroup: string | undefined;
+let probe: SignsOfLife<Append, string>;
+let batcher: JointTransactions<Append, string>;
 
 /** Applies a protocol command immediately. */
-function carryOut(group: string, order: TransactionOrder<Append, string>) {
+function applyCommand(group: string, order: TransactionCommand<Append, string>) {
   if (order.order === 'begin') begunMs[group] = clock.monotonicMs();
-  const entry = { index: orders.push(`${group} ${order.order}`), at: 0, term: 1 } as AppliedEntry;
-  const answer: unknown = groups[group]!.apply(codec.order(order), entry);
-  return codec.readAnswer(answer) as TransactionVerdict<string>;
+  const entry = {
+    index: appliedCommands.push(`${group} ${order.order}`),
+    at: 0,
+    term: 1,
+  } as AppliedEntry;
+  const result: unknown = groups[group]!.apply(codec.order(order), entry);
+  return codec.readAnswer(result) as TransactionVerdict<string>;
 }
 
 beforeEach(() => {
   clock = new ManualClock();
-  orders = [];
+  appliedCommands = [];
   begunMs = {};
-  silent = undefined;
+  unresponsiveGroup = undefined;
   const machine = () => shardedTexts(100);
   groups = Object.fromEntries(
     ['a', 'b', 'c'].map((group) => [
@@ -44,44 +48,54 @@ beforeEach(() => {
       sharded(machine(), { group, isFirst: true, neighbours }),
     ]),
   );
-  signs = new SignsOfLife((group, order, heard) => {
-    if (group === silent) return;
-    clock.schedule(roundMs, () => heard(carryOut(group, order) as TransactionVerdict<string>));
+  probe = new SignsOfLife((group, order, onResponse) => {
+    if (group === unresponsiveGroup) return;
+    clock.schedule(roundMs, () =>
+      onResponse(applyCommand(group, order) as TransactionVerdict<string>),
+    );
   }, clock);
-  joint = new JointTransactions();
+  batcher = new JointTransactions();
 });
 
 /** Appends a text to the same shard in two groups. `now` of the result is set on completion. */
-function append(shard: number, text: string, names = ['b', 'a'], ended = () => {}) {
+function append(shard: number, text: string, names = ['b', 'a'], onEnded = () => {}) {
   const outcome: { now?: Transacted<string> } = {};
   const commands = [{ shard, text }];
   const parts = () => names.map((group) => ({ group, commands }));
-  const options = { parts, groups: names, size: 1, moved: () => {}, signs, clock, timeoutMs };
-  joint.transact(options, (now) => {
+  const options = {
+    parts,
+    groups: names,
+    size: 1,
+    moved: () => {},
+    signs: probe,
+    clock,
+    timeoutMs,
+  };
+  batcher.transact(options, (now) => {
     expect(outcome).toEqual({});
     outcome.now = now;
-    ended();
+    onEnded();
   });
   return outcome;
 }
 
-const done = (before: string) => {
+const committed = (before: string) => {
   const answers = [{ result: before }];
   return { now: { type: 'done', answers: { a: answers, b: answers } } };
 };
 
-const begun = () => orders.filter((order) => order === 'a begin').length;
+const beginCount = () => appliedCommands.filter((order) => order === 'a begin').length;
 
 describe('many transactions over the same groups', () => {
   it('are batched once some are in flight, and each gets its own results', () => {
     const first = Array.from({ length: 100 }, (_, shard) => append(shard, `${shard}`));
     clock.advance(10 * roundMs);
-    expect(first).toEqual(first.map(() => done('')));
-    expect(begun()).toBe(5);
+    expect(first).toEqual(first.map(() => committed('')));
+    expect(beginCount()).toBe(5);
     const second = Array.from({ length: 100 }, (_, shard) => append(shard, 'x'));
     clock.advance(10 * roundMs);
-    expect(second).toEqual(second.map((_, shard) => done(`${shard}`)));
-    expect(begun()).toBe(7);
+    expect(second).toEqual(second.map((_, shard) => committed(`${shard}`)));
+    expect(beginCount()).toBe(7);
   });
 
   it('run individually again when the load drops', () => {
@@ -93,41 +107,43 @@ describe('many transactions over the same groups', () => {
     }
     const few = [0, 1, 2].map((shard) => append(shard, 'x'));
     clock.advance(4 * roundMs);
-    expect(few).toEqual(few.map(() => done('xx')));
+    expect(few).toEqual(few.map(() => committed('xx')));
   });
 
   it('start together with batches over other groups, but do not wait for a stalled one', () => {
-    let ended = 0;
-    const goOn = (shard: number, names: string[]) => {
+    let endedCount = 0;
+    const appendForever = (shard: number, names: string[]) => {
       append(shard, '', names, () => {
-        if (names[0] === 'a') ended++;
-        goOn(shard, names);
+        if (names[0] === 'a') endedCount++;
+        appendForever(shard, names);
       });
     };
-    for (let shard = 0; shard < 20; shard++) goOn(shard, ['a', 'b']);
+    for (let shard = 0; shard < 20; shard++) appendForever(shard, ['a', 'b']);
     clock.advance(roundMs / 2);
-    for (let shard = 20; shard < 40; shard++) goOn(shard, ['b', 'c']);
+    for (let shard = 20; shard < 40; shard++) appendForever(shard, ['b', 'c']);
     clock.advance(50 * roundMs);
     expect(begunMs['a']).toBe(begunMs['b']);
-    silent = 'c';
+    unresponsiveGroup = 'c';
     clock.advance(10 * roundMs);
-    ended = 0;
+    endedCount = 0;
     clock.advance(60 * roundMs);
-    expect(ended).toBeGreaterThan(100);
+    expect(endedCount).toBeGreaterThan(100);
   });
 
   it.each(['a', 'b'])('are not blocked by a member whose shard is locked in group %s', (group) => {
-    const [taken, next] = group === 'a' ? ['a', 'c'] : ['b', 'c'];
-    const parts = [taken, next].map((name) => ({
+    const [lockingGroup, next] = group === 'a' ? ['a', 'c'] : ['b', 'c'];
+    const parts = [lockingGroup, next].map((name) => ({
       group: name,
       commands: [{ shard: 30, text: '' }],
     }));
-    const { transaction } = carryOut(taken, { order: 'begin', parts }) as { transaction: number };
+    const { transaction } = applyCommand(lockingGroup, { order: 'begin', parts }) as {
+      transaction: number;
+    };
     const all = Array.from({ length: 60 }, (_, shard) => append(shard, `${shard}`));
     clock.advance(20 * roundMs);
-    expect(all).toEqual(all.map((_, shard) => (shard === 30 ? {} : done(''))));
-    carryOut(taken, { order: 'close', transaction, isDone: false });
+    expect(all).toEqual(all.map((_, shard) => (shard === 30 ? {} : committed(''))));
+    applyCommand(lockingGroup, { order: 'close', transaction, isDone: false });
     clock.advance(20 * roundMs);
-    expect(all[30]).toEqual(done(''));
+    expect(all[30]).toEqual(committed(''));
   });
 });

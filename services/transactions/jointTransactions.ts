@@ -8,10 +8,11 @@
  */
 import type { Cancel } from '../../actors/time/clock.js';
 import { type Transacted, type TransactOptions, transact } from './transact.js';
-import type { Answer, Part } from './transactionOrder.js';
+import type { CommandResult, TransactionPart } from './transactionOrder.js';
 
 /** A transaction that may be batched: its commands have no preconditions and small results. */
-export interface JoiningOptions<C, R> extends Omit<TransactOptions<C, R>, 'isPatient' | 'passed'> {
+export interface JoiningOptions<C, R>
+  extends Omit<TransactOptions<C, R>, 'waitsForLocks' | 'onSettledOrBlocked'> {
   /** The participants, according to the current routing information. */
   readonly groups: readonly string[];
   /** The size of the commands, in bytes. */
@@ -21,36 +22,36 @@ export interface JoiningOptions<C, R> extends Omit<TransactOptions<C, R>, 'isPat
 }
 
 /** A queue is in batch mode while its average batch has at least this many transactions. */
-const severalMin = 4;
+const batchModeLengthMin = 4;
 
 /** Limits on a batch, which servers apply without yielding. */
-const lengthMax = 1_000;
-const bytesMax = 256 * 1024;
+const batchLengthMax = 1_000;
+const batchBytesMax = 256 * 1024;
 
-interface Joining<C, R> {
+interface QueuedTransaction<C, R> {
   readonly options: JoiningOptions<C, R>;
-  readonly untilMs: number;
+  readonly deadlineMs: number;
   readonly done: (outcome: Transacted<R>) => void;
 }
 
-type Together<C, R> = readonly Joining<C, R>[];
+type Batch<C, R> = readonly QueuedTransaction<C, R>[];
 
 /** The transactions that have the same participants. */
-interface Row<C, R> {
-  underWay: readonly Together<C, R>[];
-  readonly waiting: Joining<C, R>[];
+interface BatchQueue<C, R> {
+  inFlight: readonly Batch<C, R>[];
+  readonly waiting: QueuedTransaction<C, R>[];
   /** Moving average of the batch length. */
-  usual: number;
+  averageLength: number;
   /** Duration of the last batch, in ms. */
-  tookMs: number;
+  lastDurationMs: number;
   /** Set while the queue waits to start together with other queues. */
   cancelWait: Cancel | undefined;
 }
 
 export class JointTransactions<C, R> {
-  readonly #aloneMax: number;
+  readonly #unbatchedMax: number;
   /** Keyed by the participants and by whether the callers need results. */
-  readonly #rows = new Map<string, Row<C, R>>();
+  readonly #queues = new Map<string, BatchQueue<C, R>>();
 
   /**
    * Under light load, up to `unbatchedMax` transactions per queue are in flight individually, which
@@ -58,104 +59,119 @@ export class JointTransactions<C, R> {
    * transactions. Queues in batch mode start together, so that their entries share log writes in
    * common groups. A queue waits for the others no longer than its own last batch took.
    */
-  constructor(aloneMax = 4) {
-    this.#aloneMax = aloneMax;
+  constructor(unbatchedMax = 4) {
+    this.#unbatchedMax = unbatchedMax;
   }
 
   /** Runs a transaction like {@link transact}, possibly as part of a batch. */
   transact(options: JoiningOptions<C, R>, done: (outcome: Transacted<R>) => void): void {
-    const name = [options.isDecisionEnough === true, ...options.groups.toSorted()].join();
-    const row: Row<C, R> = this.#rows.get(name) ?? newRow();
-    this.#rows.set(name, row);
-    row.waiting.push({ options, untilMs: options.clock.monotonicMs() + options.timeoutMs, done });
-    this.#goOn(row);
+    const queueKey = [options.isDecisionEnough === true, ...options.groups.toSorted()].join();
+    const queue: BatchQueue<C, R> = this.#queues.get(queueKey) ?? newQueue();
+    this.#queues.set(queueKey, queue);
+    queue.waiting.push({
+      options,
+      deadlineMs: options.clock.monotonicMs() + options.timeoutMs,
+      done,
+    });
+    this.#dispatch(queue);
   }
 
-  #goOn(row: Row<C, R>): void {
-    const most = row.usual < severalMin ? this.#aloneMax : 1;
-    if (row.underWay.length >= most || row.waiting.length === 0) return;
-    const rows = [...this.#rows.values()];
-    if (row.usual >= severalMin && rows.some(isJoint)) {
-      const { clock } = row.waiting[0]!.options;
-      row.cancelWait ??= clock.schedule(row.tookMs, () => this.#begin(row));
+  #dispatch(queue: BatchQueue<C, R>): void {
+    const inFlightMax = queue.averageLength < batchModeLengthMin ? this.#unbatchedMax : 1;
+    if (queue.inFlight.length >= inFlightMax || queue.waiting.length === 0) return;
+    const queues = [...this.#queues.values()];
+    if (queue.averageLength >= batchModeLengthMin && queues.some(hasBatchInFlight)) {
+      const { clock } = queue.waiting[0]!.options;
+      queue.cancelWait ??= clock.schedule(queue.lastDurationMs, () => this.#startBatch(queue));
       return;
     }
-    this.#begin(row);
-    for (const other of rows) if (other.cancelWait !== undefined) this.#begin(other);
+    this.#startBatch(queue);
+    for (const other of queues) if (other.cancelWait !== undefined) this.#startBatch(other);
   }
 
-  #begin(row: Row<C, R>): void {
-    row.cancelWait?.();
-    row.cancelWait = undefined;
-    const { waiting } = row;
-    const together = waiting.splice(0, fitting(waiting));
-    const { clock } = together[0]!.options;
-    const sinceMs = clock.monotonicMs();
-    row.usual += (together.length - row.usual) / 4;
-    row.underWay = [...row.underWay, together];
-    const passed = () => {
-      if (!row.underWay.includes(together)) return;
-      row.underWay = row.underWay.filter((one) => one !== together);
-      row.tookMs = clock.monotonicMs() - sinceMs;
-      this.#goOn(row);
+  #startBatch(queue: BatchQueue<C, R>): void {
+    queue.cancelWait?.();
+    queue.cancelWait = undefined;
+    const { waiting } = queue;
+    const batch = waiting.splice(0, countFitting(waiting));
+    const { clock } = batch[0]!.options;
+    const startMs = clock.monotonicMs();
+    queue.averageLength += (batch.length - queue.averageLength) / 4;
+    queue.inFlight = [...queue.inFlight, batch];
+    const onSettledOrBlocked = () => {
+      if (!queue.inFlight.includes(batch)) return;
+      queue.inFlight = queue.inFlight.filter((other) => other !== batch);
+      queue.lastDurationMs = clock.monotonicMs() - startMs;
+      this.#dispatch(queue);
     };
-    if (together.length === 1) alone(together[0]!, passed);
-    else transactTogether(together, passed);
+    if (batch.length === 1) transactAlone(batch[0]!, onSettledOrBlocked);
+    else transactBatch(batch, onSettledOrBlocked);
   }
 }
 
-function newRow<C, R>(): Row<C, R> {
-  return { underWay: [], waiting: [], usual: 1, tookMs: 0, cancelWait: undefined };
+function newQueue<C, R>(): BatchQueue<C, R> {
+  return { inFlight: [], waiting: [], averageLength: 1, lastDurationMs: 0, cancelWait: undefined };
 }
 
 /** Whether a queue has a batch of at least {@link batchModeLengthMin} transactions in flight. */
-const isJoint = ({ underWay }: { readonly underWay: readonly { readonly length: number }[] }) =>
-  underWay.some(({ length }) => length >= severalMin);
+const hasBatchInFlight = ({
+  inFlight,
+}: {
+  readonly inFlight: readonly { readonly length: number }[];
+}) => inFlight.some(({ length }) => length >= batchModeLengthMin);
 
 /** Returns how many of the waiting transactions fit into one batch. */
-function fitting<C, R>(waiting: Together<C, R>): number {
+function countFitting<C, R>(waiting: Batch<C, R>): number {
   let bytes = 0;
-  const end = waiting.findIndex(({ options }, at) => {
+  const end = waiting.findIndex(({ options }, index) => {
     bytes += options.size;
-    return at > 0 && (at === lengthMax || bytes > bytesMax);
+    return index > 0 && (index === batchLengthMax || bytes > batchBytesMax);
   });
   return end < 0 ? waiting.length : end;
 }
 
-function alone<C, R>({ options, untilMs, done }: Joining<C, R>, passed?: () => void): void {
-  const timeoutMs = Math.max(0, untilMs - options.clock.monotonicMs());
-  transact({ ...options, timeoutMs, passed }, done);
+function transactAlone<C, R>(
+  { options, deadlineMs, done }: QueuedTransaction<C, R>,
+  onSettledOrBlocked?: () => void,
+): void {
+  const timeoutMs = Math.max(0, deadlineMs - options.clock.monotonicMs());
+  transact({ ...options, timeoutMs, onSettledOrBlocked }, done);
 }
 
-function transactTogether<C, R>(together: Together<C, R>, passed: () => void): void {
+function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void): void {
   /** The commands of the whole batch, by group. `parts` records each member's range in them. */
   const commands = new Map<string, C[]>();
-  const parts = together.map(({ options }) =>
-    options.parts().map(({ group, commands: own }) => {
-      const all = commands.get(group) ?? [];
-      commands.set(group, all);
-      const first = all.length;
-      all.push(...own);
-      return { group, first, end: all.length };
+  const parts = batch.map(({ options }) =>
+    options.parts().map(({ group, commands: ownCommands }) => {
+      const groupCommands = commands.get(group) ?? [];
+      commands.set(group, groupCommands);
+      const first = groupCommands.length;
+      groupCommands.push(...ownCommands);
+      return { group, first, end: groupCommands.length };
     }),
   );
-  const { options } = together[0]!;
-  const { merge = (all) => all } = options;
-  const whole = [...commands].map(([group, all]): Part<C> => ({ group, commands: merge(all) }));
-  transact<C, R>({ ...options, parts: () => whole, isPatient: false, passed }, (outcome) => {
-    for (const [at, joining] of together.entries()) {
-      const isLate = options.clock.monotonicMs() >= joining.untilMs;
-      if (outcome.type === 'unknown' || (outcome.type === 'notDone' && isLate)) {
-        joining.done(outcome);
-      } else if (outcome.type !== 'done') alone(joining);
-      else {
-        const answers: Record<string, readonly Answer<R>[]> = {};
-        for (const { group, first, end } of parts[at]!) {
-          const all = outcome.answers[group];
-          if (all !== undefined) answers[group] = all.slice(first, end);
+  const { options } = batch[0]!;
+  const { merge = (unmerged) => unmerged } = options;
+  const batchParts = [...commands].map(
+    ([group, groupCommands]): TransactionPart<C> => ({ group, commands: merge(groupCommands) }),
+  );
+  transact<C, R>(
+    { ...options, parts: () => batchParts, waitsForLocks: false, onSettledOrBlocked },
+    (outcome) => {
+      for (const [index, member] of batch.entries()) {
+        const isLate = options.clock.monotonicMs() >= member.deadlineMs;
+        if (outcome.type === 'unknown' || (outcome.type === 'notDone' && isLate)) {
+          member.done(outcome);
+        } else if (outcome.type !== 'done') transactAlone(member);
+        else {
+          const answers: Record<string, readonly CommandResult<R>[]> = {};
+          for (const { group, first, end } of parts[index]!) {
+            const groupResults = outcome.answers[group];
+            if (groupResults !== undefined) answers[group] = groupResults.slice(first, end);
+          }
+          member.done({ type: 'done', answers });
         }
-        joining.done({ type: 'done', answers });
       }
-    }
-  });
+    },
+  );
 }

@@ -1,39 +1,48 @@
 /** Maps coordinator states to protocol commands, and responses to events. */
 import type { SnapshotFrom } from 'xstate';
 import type { TransactionEvent, transactionMachine } from './transaction.js';
-import type { OpenTransaction, TransactionAnswer, TransactionOrder } from './transactionOrder.js';
+import type {
+  ParticipantResponse,
+  TransactionCommand,
+  TransactionRecord,
+} from './transactionOrder.js';
 
 /** Protocol commands, each with its destination group. */
-export type Asked<C, R> = readonly (readonly [group: string, order: TransactionOrder<C, R>])[];
+export type AddressedCommands<C, R> = readonly (readonly [
+  group: string,
+  order: TransactionCommand<C, R>,
+])[];
 
 /** The participants other than the first and the last. */
-export function between<C>({ parts }: OpenTransaction<C>): readonly string[] {
+export function middleParticipants<C>({ parts }: TransactionRecord<C>): readonly string[] {
   return parts.slice(1, -1).map(({ group }) => group);
 }
 
 /** The commands that a coordinator sends in this state. `floor` is the latest low watermark. */
-export function ordersOf<C, R>(
+export function commandsToSend<C, R>(
   { value, context }: Pick<SnapshotFrom<typeof transactionMachine>, 'value' | 'context'>,
-  { transaction, life, parts }: OpenTransaction<C>,
+  { transaction, life, parts }: TransactionRecord<C>,
   floor: number,
-): Asked<C, R> {
+): AddressedCommands<C, R> {
   const from = parts[0]!.group;
-  const known = { from, transaction, life, floor };
-  const isDone = context.isDone === true;
+  const identity = { from, transaction, life, floor };
+  const isDone = context.isCommitted === true;
   switch (value) {
     case 'holding': {
-      const [group] = context.toHold;
+      const [group] = context.toPrepare;
       const { commands } = parts.find((part) => part.group === group)!;
-      return [[group!, { order: 'hold', ...known, commands }]];
+      return [[group!, { order: 'hold', ...identity, commands }]];
     }
     case 'deciding': {
       const { group, commands } = parts.at(-1)!;
-      const isReady = !context.isRefused;
+      const isReady = !context.mustAbort;
       // An abort needs no commands.
-      return [[group, { order: 'decide', ...known, commands: isReady ? commands : [], isReady }]];
+      return [
+        [group, { order: 'decide', ...identity, commands: isReady ? commands : [], isReady }],
+      ];
     }
     case 'ending':
-      return context.toEnd.map((group) => [group, { order: 'end', ...known, isDone }]);
+      return context.toResolve.map((group) => [group, { order: 'end', ...identity, isDone }]);
     case 'closing':
       return [[from, { order: 'close', transaction, isDone }]];
     default:
@@ -42,10 +51,13 @@ export function ordersOf<C, R>(
 }
 
 /** Maps a participant's response to an event of the coordinator's statechart. */
-export function eventOf(group: string, answer: TransactionAnswer<unknown>): TransactionEvent {
-  switch (answer.verdict) {
+export function eventForResponse(
+  group: string,
+  response: ParticipantResponse<unknown>,
+): TransactionEvent {
+  switch (response.verdict) {
     case 'decided':
-      return { type: 'decided', isDone: answer.isDone };
+      return { type: 'decided', isDone: response.isDone };
     case 'ended':
       return { type: 'ended', group };
     case 'held':
@@ -53,7 +65,7 @@ export function eventOf(group: string, answer: TransactionAnswer<unknown>): Tran
     case 'busy':
     case 'closed':
     case 'over':
-      return { type: answer.verdict };
+      return { type: response.verdict };
     default:
       return { type: 'lost' };
   }

@@ -1,9 +1,9 @@
 /** Model-checks read-only transactions over every interleaving with concurrent activity. */
 import { describe, expect, it } from 'vitest';
-import { everyRead, type Groups, type Happening } from './everyRead.fixture.js';
+import { type Activity, exploreReads, type Groups } from './everyRead.fixture.js';
 
 /** Appends a letter to a shard in the group that owns it. */
-const write = (shard: number, text: string): Happening =>
+const write = (shard: number, text: string): Activity =>
   // The write is a single step.
   // oxlint-disable-next-line require-yield
   function* (groups) {
@@ -13,24 +13,25 @@ const write = (shard: number, text: string): Happening =>
   };
 
 /** Appends a letter to each of the shards in one transaction. */
-const transaction = (shards: readonly number[], text: string): Happening =>
+const transaction = (shards: readonly number[], text: string): Activity =>
   function* (groups) {
     const parts = shards.map((shard) => ({ group: `${shard}`, commands: [{ shard, text }] }));
-    const [lowest, ...others] = shards as [number, ...number[]];
-    const begun = groups.transact(lowest, { order: 'begin', parts });
+    const [firstGroup, ...others] = shards as [number, ...number[]];
+    const begun = groups.transact(firstGroup, { order: 'begin', parts });
     if (begun.verdict !== 'begun') return;
-    const { transaction: name } = begun;
-    const known = { from: `${lowest}`, transaction: name, floor: name };
-    const between = others.slice(0, -1);
+    const { transaction: id } = begun;
+    const identity = { from: `${firstGroup}`, transaction: id, floor: id };
+    const middleGroups = others.slice(0, -1);
     let isReady = true;
-    for (const group of between) {
+    for (const group of middleGroups) {
       yield;
       const { commands } = parts[shards.indexOf(group)]!;
-      isReady &&= groups.transact(group, { order: 'hold', ...known, commands }).verdict === 'held';
+      isReady &&=
+        groups.transact(group, { order: 'hold', ...identity, commands }).verdict === 'held';
     }
     const { commands } = parts.at(-1)!;
     const decide = () =>
-      groups.transact(shards.at(-1)!, { order: 'decide', ...known, commands, isReady });
+      groups.transact(shards.at(-1)!, { order: 'decide', ...identity, commands, isReady });
     yield;
     let decided = decide();
     // The shard is migrating: abort.
@@ -38,12 +39,12 @@ const transaction = (shards: readonly number[], text: string): Happening =>
     decided = decide();
     const isDone = decided.verdict === 'decided' && decided.isDone;
     if (isDone) for (const shard of shards) groups.append(shard, text);
-    for (const group of between) {
+    for (const group of middleGroups) {
       yield;
-      groups.transact(group, { order: 'end', ...known, isDone });
+      groups.transact(group, { order: 'end', ...identity, isDone });
     }
     yield;
-    groups.transact(lowest, { order: 'close', transaction: name, isDone });
+    groups.transact(firstGroup, { order: 'close', transaction: id, isDone });
   };
 
 /** Moves a shard, unless a transaction has locked it. */
@@ -51,20 +52,20 @@ function* move(groups: Groups, shard: number, from: number, to: number): Generat
   const shards = { first: shard, last: shard };
   const begun = groups.order(from, { order: 'begin', ...shards, to: `${to}` });
   if (begun.verdict !== 'begun') return;
-  const { move: name } = begun;
+  const { move: id } = begun;
   yield;
-  const isTaken = !groups.isHeld(from, shard);
+  const isTaken = !groups.isLocked(from, shard);
   if (isTaken) {
-    const known = { from: `${from}`, move: name, floor: name, attempt: 1, pieces: 1 };
-    const bytes = groups.pieceOf(from, shard);
-    groups.order(to, { order: 'decide', ...known, ...shards, bytes });
+    const identity = { from: `${from}`, move: id, floor: id, attempt: 1, pieces: 1 };
+    const bytes = groups.chunkOf(from, shard);
+    groups.order(to, { order: 'decide', ...identity, ...shards, bytes });
     yield;
   }
-  groups.order(from, { order: 'end', move: name, isTaken });
+  groups.order(from, { order: 'end', move: id, isTaken });
 }
 
 describe('a cross-group read sees a single point in time', () => {
-  const stories: readonly [string, readonly number[], readonly Happening[], number?][] = [
+  const scenarios: readonly [string, readonly number[], readonly Activity[], number?][] = [
     ['with concurrent writes and stale servers', [0, 1], [write(0, 'a'), write(1, 'b')], 2],
     ['with a concurrent transaction and stale servers', [0, 2], [transaction([0, 2], 't')], 2],
     ['with a concurrent transaction over three groups', [0, 1, 2], [transaction([0, 1, 2], 't')]],
@@ -103,9 +104,9 @@ describe('a cross-group read sees a single point in time', () => {
     ],
   ];
 
-  it.each(stories)('%s', (_, shards, happenings, behindMax) => {
-    const { counts, wrong } = everyRead(shards, happenings, behindMax);
-    expect(wrong).toEqual([]);
+  it.each(scenarios)('%s', (_, shards, activities, behindMax) => {
+    const { counts, violations } = exploreReads(shards, activities, behindMax);
+    expect(violations).toEqual([]);
     expect(counts.read).toBeGreaterThan(10);
     expect(counts.changing).toBeGreaterThan(10);
   });

@@ -18,24 +18,28 @@ export interface ReadPart<Q> {
 }
 
 /** A query result, with the log index of the state that it was read from. */
-export interface Seen<A> {
+export interface IndexedResult<A> {
   readonly index: number;
   readonly answer: A;
 }
 
 /** `elsewhere`: the group does not serve the shards now. `silent`: the group does not respond. */
-export type Look<A> = Seen<A> | 'elsewhere' | 'silent';
+export type Look<A> = IndexedResult<A> | 'elsewhere' | 'silent';
 
 export interface ReadTransactionOptions<Q, A, T> {
   readonly clock: Pick<Clock, 'schedule'>;
   /** Splits the read by group. Called for each attempt, because shards move. */
   parts(): readonly ReadPart<Q>[];
   /** Reads one part. The first attempt may read stale state; retries need fresh state. */
-  look(part: ReadPart<Q>, isFirst: boolean, seen: (look: Look<A>) => void): void;
+  look(part: ReadPart<Q>, isFirst: boolean, onRead: (result: Look<A>) => void): void;
   /** Combines the results of the parts. */
   join(answers: readonly A[]): T;
   /** Checks that the shards are unchanged. Reports undefined if the group does not respond. */
-  isSame(group: string, reading: ShardReading, heard: (is: boolean | undefined) => void): void;
+  isSame(
+    group: string,
+    reading: ShardReading,
+    onValidated: (isUnchanged: boolean | undefined) => void,
+  ): void;
 }
 
 export type ReadOutcome<T> =
@@ -50,79 +54,79 @@ export type ReadOutcome<T> =
  * reads of its shards, so it is better to let a few transactions finish first.
  */
 const attemptsMax = 6;
-const restMs = (attempt: number) => 2 ** (attempt - 2);
+const backoffMs = (attempt: number) => 2 ** (attempt - 2);
 
 /** Runs a read-only transaction and calls `done` once. */
 export function readTransaction<Q, A, T>(
   options: ReadTransactionOptions<Q, A, T>,
   done: (outcome: ReadOutcome<T>) => void,
 ): void {
-  new Attempt(options, done, 1).begin();
+  new ReadAttempt(options, done, 1).begin();
 }
 
 /** A group's response in one phase: success, failure, or its name if it does not respond. */
-type Verdict = boolean | string;
+type PhaseResponse = boolean | string;
 
-class Attempt<Q, A, T> {
+class ReadAttempt<Q, A, T> {
   readonly #options: ReadTransactionOptions<Q, A, T>;
   readonly #done: (outcome: ReadOutcome<T>) => void;
-  readonly #number: number;
+  readonly #attempt: number;
 
   constructor(
     options: ReadTransactionOptions<Q, A, T>,
     done: (outcome: ReadOutcome<T>) => void,
-    number: number,
+    attempt: number,
   ) {
     this.#options = options;
     this.#done = done;
-    this.#number = number;
+    this.#attempt = attempt;
   }
 
   begin(): void {
     const options = this.#options;
     const parts = options.parts();
-    const all: Seen<A>[] = [];
-    const looked = this.#whenAll(parts.length, () => {
-      this.#ask(parts, all, options.join(all.map(({ answer }) => answer)));
+    const results: IndexedResult<A>[] = [];
+    const onResponse = this.#whenAll(parts.length, () => {
+      this.#validate(parts, results, options.join(results.map(({ answer }) => answer)));
     });
-    for (const [place, part] of parts.entries()) {
-      options.look(part, this.#number === 1, (seen) => {
-        if (typeof seen === 'object') all[place] = seen;
-        looked(seen === 'silent' ? part.group : seen !== 'elsewhere');
+    for (const [index, part] of parts.entries()) {
+      options.look(part, this.#attempt === 1, (result) => {
+        if (typeof result === 'object') results[index] = result;
+        onResponse(result === 'silent' ? part.group : result !== 'elsewhere');
       });
     }
   }
 
-  #ask(parts: readonly ReadPart<Q>[], all: readonly Seen<A>[], whole: T): void {
-    const isRepeated = this.#number > 1;
+  #validate(parts: readonly ReadPart<Q>[], all: readonly IndexedResult<A>[], whole: T): void {
+    const isRepeated = this.#attempt > 1;
     const heard = this.#whenAll(parts.length, () =>
       this.#done({ type: 'read', whole, isRepeated }),
     );
     for (const [place, { group, shards }] of parts.entries()) {
       const { index } = all[place]!;
-      this.#options.isSame(group, { index, shards }, (is) => heard(is ?? group));
+      this.#options.isSame(group, { index, shards }, (isUnchanged) => heard(isUnchanged ?? group));
     }
   }
 
   /** Collects `count` responses. Calls `onSuccess` if all succeed; otherwise retries or fails. */
-  #whenAll(count: number, goOn: () => void): (verdict: Verdict) => void {
-    let open = count;
-    let all: Verdict = true;
-    return (verdict) => {
-      if (verdict !== true && typeof all !== 'string') all = verdict;
-      if (--open > 0) return;
-      if (all === true) goOn();
-      else if (typeof all === 'string') this.#done({ type: 'silent', group: all });
-      else this.#again();
+  #whenAll(count: number, onSuccess: () => void): (response: PhaseResponse) => void {
+    let pendingCount = count;
+    let combined: PhaseResponse = true;
+    return (response) => {
+      if (response !== true && typeof combined !== 'string') combined = response;
+      if (--pendingCount > 0) return;
+      if (combined === true) onSuccess();
+      else if (typeof combined === 'string') this.#done({ type: 'silent', group: combined });
+      else this.#retry();
     };
   }
 
-  #again(): void {
-    const number = this.#number;
-    const next = new Attempt(this.#options, this.#done, number + 1);
-    if (number === attemptsMax) this.#done({ type: 'changing' });
+  #retry(): void {
+    const attempt = this.#attempt;
+    const next = new ReadAttempt(this.#options, this.#done, attempt + 1);
+    if (attempt === attemptsMax) this.#done({ type: 'changing' });
     // The first attempt may only have read a stale replica, so retry at once.
-    else if (number === 1) next.begin();
-    else this.#options.clock.schedule(restMs(number), () => next.begin());
+    else if (attempt === 1) next.begin();
+    else this.#options.clock.schedule(backoffMs(attempt), () => next.begin());
   }
 }

@@ -7,15 +7,15 @@ import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardObjection } from '../shards/shardable.js';
 import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
 import type { Shards } from '../shards/shardRanges.js';
-import type { HoldingTransaction } from '../shards/shardStatus.js';
-import type { ShardHold } from './heldShards.js';
+import type { LockHolder } from '../shards/shardStatus.js';
+import type { ShardLock } from './heldShards.js';
 import type { TransactionCodec } from './transactionCodec.js';
 import type { TransactionVerdict } from './transactionOrder.js';
-import { type GroupsExecute, TransactionSuccessor } from './transactionSuccessor.js';
-import { type PackedTransactions, TransactionTable } from './transactionTable.js';
+import { type GroupExecutor, RecoveryCoordinator } from './transactionSuccessor.js';
+import { type PackedTransactions, Participant } from './transactionTable.js';
 
 /** A lock of this age, in ms, prevents a move of its shard from starting. */
-const heldMsMax = 500;
+const lockAgeMaxMs = 500;
 
 export interface ShardTransactionsOptions<C, R> {
   /** The name of this group. */
@@ -23,7 +23,7 @@ export interface ShardTransactionsOptions<C, R> {
   readonly machine: Pick<Shardable<C, R>, 'shardsOf' | 'onlyReads' | 'refuses' | 'apply' | 'tick'>;
   /** Undefined disables transactions. */
   readonly codec: TransactionCodec<C, R> | undefined;
-  readonly neighbours: GroupsExecute<C>;
+  readonly neighbours: GroupExecutor<C>;
   /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   readonly objectionTo: (shard: number) => ShardObjection | undefined;
   /** This group's incarnation: how often it has left and been emptied. Undefined means 0. */
@@ -32,29 +32,29 @@ export interface ShardTransactionsOptions<C, R> {
 
 export class ShardTransactions<C, R> {
   readonly #options: ShardTransactionsOptions<C, R>;
-  #table: TransactionTable<C, R>;
-  #successor: TransactionSuccessor<C, R> | undefined;
+  #participant: Participant<C, R>;
+  #recovery: RecoveryCoordinator<C, R> | undefined;
   #isLost: (group: string) => boolean = () => false;
 
   constructor(options: ShardTransactionsOptions<C, R>) {
     this.#options = options;
-    this.#table = this.#tableOf(undefined);
+    this.#participant = this.#createParticipant(undefined);
   }
 
   /** The locks, by shard. */
-  get held(): ReadonlyMap<number, ShardHold> {
-    return this.#table.held;
+  get locks(): ReadonlyMap<number, ShardLock> {
+    return this.#participant.locks;
   }
 
   /** The transactions that have locks in this group, for status queries. */
-  get holding(): readonly HoldingTransaction[] {
-    const byName = new Map<string, HoldingTransaction & { readonly shards: number[] }>();
-    for (const [shard, { from, transaction, at }] of this.#table.held) {
-      const name = `${transaction} ${from}`;
-      const known = byName.get(name);
-      if (known !== undefined) known.shards.push(shard);
+  get lockHolders(): readonly LockHolder[] {
+    const byId = new Map<string, LockHolder & { readonly shards: number[] }>();
+    for (const [shard, { from, transaction, at }] of this.#participant.locks) {
+      const key = `${transaction} ${from}`;
+      const holder = byId.get(key);
+      if (holder !== undefined) holder.shards.push(shard);
       else
-        byName.set(name, {
+        byId.set(key, {
           from,
           transaction,
           at,
@@ -62,12 +62,12 @@ export class ShardTransactions<C, R> {
           ...this.#groupsOf(from, transaction),
         });
     }
-    return [...byName.values()];
+    return [...byId.values()];
   }
 
-  #groupsOf(from: string, name: number): Pick<HoldingTransaction, 'groups'> {
+  #groupsOf(from: string, id: number): Pick<LockHolder, 'groups'> {
     if (from !== this.#options.group) return {};
-    const open = this.#table.open.find(({ transaction }) => transaction === name);
+    const open = this.#participant.open.find(({ transaction }) => transaction === id);
     return { groups: open!.parts.map(({ group }) => group) };
   }
 
@@ -77,38 +77,39 @@ export class ShardTransactions<C, R> {
     const order = codec?.readOrder(command);
     if (order === undefined) return undefined;
     machine.tick?.(entry.at);
-    const verdict: TransactionVerdict<R> = this.#table.carryOut(order, entry);
-    this.#successor?.look();
+    const verdict: TransactionVerdict<R> = this.#participant.apply(order, entry);
+    this.#recovery?.reconcile();
     return codec!.answer(verdict);
   }
 
   /** Returns a `busy` redirect if one of the shards is locked. Read locks do not block queries. */
   objectionTo(shards: readonly number[] | 'all', isQuery = false): ShardObjection | undefined {
-    const { held } = this.#table;
-    if (held.size === 0) return undefined;
-    const isInTheWay = (one: number) => held.has(one) && !(isQuery && held.get(one)!.isRead);
-    const shard = (shards === 'all' ? [...held.keys()] : shards).find(isInTheWay);
+    const { locks } = this.#participant;
+    if (locks.size === 0) return undefined;
+    const isBlocked = (candidate: number) =>
+      locks.has(candidate) && !(isQuery && locks.get(candidate)!.isRead);
+    const shard = (shards === 'all' ? [...locks.keys()] : shards).find(isBlocked);
     return shard === undefined ? undefined : { why: 'busy', shard, to: this.#options.group };
   }
 
   /**
    * Abandons the transactions begun by permanently lost groups, and stops contacting such groups.
    */
-  giveUp(isLost: (group: string) => boolean): void {
+  abandonLostGroups(isLost: (group: string) => boolean): void {
     this.#isLost = isLost;
-    this.#table.giveUp(isLost);
+    this.#participant.abandonLostGroups(isLost);
   }
 
   /** Whether any of the shards is locked. A locked shard may still change, so it cannot be sent. */
-  holds({ first, last }: Shards): boolean {
-    return [...this.#table.held.keys()].some((shard) => first <= shard && shard <= last);
+  isAnyLocked({ first, last }: Shards): boolean {
+    return [...this.#participant.locks.keys()].some((shard) => first <= shard && shard <= last);
   }
 
   /** Returns a shard of the range that has been locked for {@link lockAgeMaxMs} or more, if any. */
   objectionToMove(order: ShardOrder, { at }: AppliedEntry): ShardVerdict | undefined {
     if (order.order !== 'begin') return undefined;
-    for (const [shard, hold] of this.#table.held) {
-      if (shard < order.first || order.last < shard || at - hold.at < heldMsMax) continue;
+    for (const [shard, lock] of this.#participant.locks) {
+      if (shard < order.first || order.last < shard || at - lock.at < lockAgeMaxMs) continue;
       return { verdict: 'notBegun', reason: `shard ${shard} is held by a transaction` };
     }
     return undefined;
@@ -116,46 +117,46 @@ export class ShardTransactions<C, R> {
 
   /** Returns the state for a snapshot, or undefined if there has never been a transaction. */
   pack(): PackedTransactions<C, R> | undefined {
-    return this.#table.pack();
+    return this.#participant.pack();
   }
 
   /** Restores the state that {@link pack} returned. */
   restore(packed: unknown): void {
-    this.#table = this.#tableOf(packed as PackedTransactions<C, R> | undefined);
-    this.#successor?.look();
+    this.#participant = this.#createParticipant(packed as PackedTransactions<C, R> | undefined);
+    this.#recovery?.reconcile();
   }
 
   /** Starts the recovery coordinator on the leader. Returns the function that stops it. */
   lead(office: Office<C>): LeaveOffice {
     const { codec, neighbours, group } = this.#options;
     if (codec === undefined) return () => {};
-    const table = () => this.#table;
-    const successor = new TransactionSuccessor({
+    const participant = () => this.#participant;
+    const recovery = new RecoveryCoordinator({
       office,
       codec,
       neighbours,
       group,
-      table,
-      isLost: (name) => this.#isLost(name),
+      participant,
+      isLost: (otherGroup) => this.#isLost(otherGroup),
     });
-    this.#successor = successor;
+    this.#recovery = recovery;
     return () => {
-      this.#successor = undefined;
-      successor.leave();
+      this.#recovery = undefined;
+      recovery.stop();
     };
   }
 
-  #tableOf(packed: PackedTransactions<C, R> | undefined): TransactionTable<C, R> {
-    const { group, machine, objectionTo, life } = this.#options;
-    const runner = {
+  #createParticipant(packed: PackedTransactions<C, R> | undefined): Participant<C, R> {
+    const { group, machine, objectionTo: redirectFor, life: incarnation } = this.#options;
+    const host = {
       group,
-      life,
-      objectionTo,
+      incarnation,
+      redirectFor,
       shardsOf: (command: C) => machine.shardsOf(command),
       onlyReads: (command: C) => machine.onlyReads?.(command) === true,
       refuses: (command: C) => machine.refuses?.(command),
       run: (command: C, entry: AppliedEntry) => machine.apply(command, entry),
     };
-    return new TransactionTable(runner, packed);
+    return new Participant(host, packed);
   }
 }

@@ -5,13 +5,13 @@ import { fromShardReducer } from '../shards/fromShardReducer.js';
 import { sharded } from '../shards/sharded.js';
 import { ShardedClient } from './shardedClient.js';
 
-interface Order {
+interface BalanceChange {
   readonly account: number;
   readonly amount: number;
 }
 
 const shardCount = 8;
-const accounts = fromShardReducer<number, Order, number | string>({
+const accounts = fromShardReducer<number, BalanceChange, number | string>({
   shardCount,
   shardOf: ({ account }) => account,
   initial: 0,
@@ -20,14 +20,16 @@ const accounts = fromShardReducer<number, Order, number | string>({
 });
 
 const groups: Record<string, Cluster<any, any, any, any>> = {};
-const bank = new ShardedClient<Order, number | string, number, number>({
+const bank = new ShardedClient<BalanceChange, number | string, number, number>({
   groups,
   machine: accounts(),
   timeoutMs: 100_000,
 });
 
 beforeAll(async () => {
-  const neighbours = { execute: (group: string, order: Order) => groups[group]!.execute(order) };
+  const neighbours = {
+    execute: (group: string, change: BalanceChange) => groups[group]!.execute(change),
+  };
   for (const group of ['east', 'west']) {
     const stateMachine = () =>
       sharded(accounts(), { group, isFirst: group === 'east', neighbours });
@@ -40,13 +42,13 @@ afterAll(async () => {
 });
 
 it('preserves the total balance while accounts move between groups', async () => {
-  const all = Array.from({ length: shardCount }, (_, account) => account);
-  for (const account of all) await bank.execute({ account, amount: 100 });
-  let isOver = false;
+  const accountIds = Array.from({ length: shardCount }, (_, account) => account);
+  for (const account of accountIds) await bank.execute({ account, amount: 100 });
+  let isStopped = false;
   let transfers = 0;
   const clients = Array.from({ length: 4 }, async (_, client) => {
-    for (let turn = client; !isOver; turn++) {
-      const [from, to] = [turn % shardCount, (turn * 3 + 1) % shardCount];
+    for (let round = client; !isStopped; round++) {
+      const [from, to] = [round % shardCount, (round * 3 + 1) % shardCount];
       if (from === to) continue;
       await bank.transaction([
         { account: from, amount: -1 },
@@ -56,7 +58,7 @@ it('preserves the total balance while accounts move between groups', async () =>
     }
   });
   const sumOf = async () => {
-    const balances = await bank.transaction(all.map((account) => ({ account, amount: 0 })));
+    const balances = await bank.transaction(accountIds.map((account) => ({ account, amount: 0 })));
     return balances.reduce<number>((sum, balance) => sum + Number(balance), 0);
   };
   for (const to of ['west', 'east', 'west']) {
@@ -69,7 +71,7 @@ it('preserves the total balance while accounts move between groups', async () =>
     );
     expect(await sumOf()).toBe(100 * shardCount);
   }
-  isOver = true;
+  isStopped = true;
   await Promise.all(clients);
   expect(await sumOf()).toBe(100 * shardCount);
   expect(transfers).toBeGreaterThan(0);

@@ -6,12 +6,12 @@
 import { RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { moveShards, type ShardConnection, shardsAt } from '../shards/moveShards.js';
-import { objectionIn, type Shardable, type ShardObjection } from '../shards/shardable.js';
+import { parseRedirect, type Shardable, type ShardObjection } from '../shards/shardable.js';
 import { jsonShardCodec, type ShardCodec } from '../shards/shardCodec.js';
 import type { Shards } from '../shards/shardRanges.js';
 import { SignsOfLife } from './signsOfLife.js';
 import { type Transacted, type TransactOptions, transact } from './transact.js';
-import type { Answer, TransactionAnswer, TransactionOrder } from './transactionOrder.js';
+import type { CommandResult, ParticipantResponse, TransactionCommand } from './transactionOrder.js';
 
 export interface ShardedClientOptions<C, Q = never> {
   /** A connection to each group, by name: a cluster, a server or a client. */
@@ -40,14 +40,14 @@ export class TransactionRefused extends Error {
 
 const timeoutMsDefault = 5_000;
 /** Retry delay for migrating or locked shards, in ms. */
-const againMs = 5;
+const retryDelayMs = 5;
 
 export class ShardedClient<C, R, Q = never, A = never> {
   readonly #options: ShardedClientOptions<C, Q>;
   readonly #codec: ShardCodec<C, R>;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  readonly #signs: SignsOfLife<C, R>;
+  readonly #probe: SignsOfLife<C, R>;
   /** The routing table: the last known owner of each shard. */
   readonly #owners = new Map<number, string>();
 
@@ -56,17 +56,17 @@ export class ShardedClient<C, R, Q = never, A = never> {
     this.#codec = options.codec ?? (jsonShardCodec as ShardCodec<C, R>);
     this.#clock = options.clock ?? systemClock();
     this.#timeoutMs = options.timeoutMs ?? timeoutMsDefault;
-    this.#signs = new SignsOfLife((...asked) => this.#ask(...asked), this.#clock);
+    this.#probe = new SignsOfLife((...args) => this.#sendCommand(...args), this.#clock);
   }
 
   /** Executes a command in the group that owns its shards. */
   execute(command: C): Promise<R> {
-    return this.#sent(command, (group) => group.execute(command) as Promise<R>);
+    return this.#route(command, (group) => group.execute(command) as Promise<R>);
   }
 
   /** Runs a linearizable query. */
   query(query: Q): Promise<A> {
-    return this.#sent(query, (group) => group.query(query) as Promise<A>);
+    return this.#route(query, (group) => group.query(query) as Promise<A>);
   }
 
   /**
@@ -77,18 +77,18 @@ export class ShardedClient<C, R, Q = never, A = never> {
    */
   async transaction(commands: readonly C[]): Promise<readonly R[]> {
     if (commands.length === 0) return [];
-    if (this.#owners.size === 0) await this.#askForOwners();
-    let places: ReadonlyMap<string, readonly number[]> = new Map();
+    if (this.#owners.size === 0) await this.#refreshOwners();
+    let indexesByGroup: ReadonlyMap<string, readonly number[]> = new Map();
     const options: TransactOptions<C, R> = {
       parts: () => {
-        places = this.#placesOf(commands);
-        return [...places].map(([group, own]) => ({
+        indexesByGroup = this.#indexesByGroup(commands);
+        return [...indexesByGroup].map(([group, indexes]) => ({
           group,
-          commands: own.map((place) => commands[place]!),
+          commands: indexes.map((index) => commands[index]!),
         }));
       },
-      moved: (objection) => this.#learn(objection),
-      signs: this.#signs,
+      moved: (redirect) => this.#applyRedirect(redirect),
+      signs: this.#probe,
       clock: this.#clock,
       timeoutMs: this.#timeoutMs,
     };
@@ -97,9 +97,9 @@ export class ShardedClient<C, R, Q = never, A = never> {
     if (outcome.type === 'invalid') throw new RangeError(outcome.reason);
     if (outcome.type !== 'done') throw new RaftError('RAFT_TIMEOUT', outcome.type, outcome.reason);
     const results: R[] = [];
-    for (const [group, own] of places) {
-      for (const [i, place] of own.entries()) {
-        results[place] = resultOf(outcome.answers[group]![i]!);
+    for (const [group, indexes] of indexesByGroup) {
+      for (const [i, index] of indexes.entries()) {
+        results[index] = resultOf(outcome.answers[group]![i]!);
       }
     }
     return results;
@@ -107,42 +107,42 @@ export class ShardedClient<C, R, Q = never, A = never> {
 
   /** Moves shards from the one group that owns them to group `to`. Resolves when they arrive. */
   async move(shards: Shards & { readonly to: string }): Promise<void> {
-    if (this.#owners.size === 0) await this.#askForOwners();
+    if (this.#owners.size === 0) await this.#refreshOwners();
     const from = this.#owners.get(shards.first) ?? shards.to;
     await moveShards(this.#connectionOf(from), shards, { codec: this.#codec, clock: this.#clock });
-    this.#own(shards, shards.to);
+    this.#setOwner(shards, shards.to);
   }
 
-  #ask(
+  #sendCommand(
     group: string,
-    order: TransactionOrder<C, R>,
-    heard: (answer: TransactionAnswer<R>) => void,
+    order: TransactionCommand<C, R>,
+    onResponse: (response: ParticipantResponse<R>) => void,
   ): void {
     const { transactions } = this.#codec;
     if (transactions === undefined) throw new Error('this codec does not support transactions');
-    const answered = (answer: unknown) =>
-      heard(transactions.readAnswer(answer) ?? { verdict: 'unknown', reason: String(answer) });
-    const failed = (error: Partial<RaftError>) => {
+    const onResult = (result: unknown) =>
+      onResponse(transactions.readAnswer(result) ?? { verdict: 'unknown', reason: String(result) });
+    const onError = (error: Partial<RaftError>) => {
       const isTooLarge = error.code === 'RAFT_TOO_LARGE';
       const verdict = error.outcome === 'notDone' ? 'notDone' : 'unknown';
-      heard({ verdict: isTooLarge ? 'malformed' : verdict, reason: String(error.message) });
+      onResponse({ verdict: isTooLarge ? 'malformed' : verdict, reason: String(error.message) });
     };
-    this.#connectionOf(group).execute(transactions.order(order)).then(answered, failed);
+    this.#connectionOf(group).execute(transactions.order(order)).then(onResult, onError);
   }
 
   /** Groups the commands' indexes by the last known owner of their shards. */
-  #placesOf(commands: readonly C[]): ReadonlyMap<string, readonly number[]> {
-    const places = new Map<string, number[]>();
-    for (const [place, command] of commands.entries()) {
+  #indexesByGroup(commands: readonly C[]): ReadonlyMap<string, readonly number[]> {
+    const indexesByGroup = new Map<string, number[]>();
+    for (const [index, command] of commands.entries()) {
       const group = this.#groupOf(command);
-      places.set(group, [...(places.get(group) ?? []), place]);
+      indexesByGroup.set(group, [...(indexesByGroup.get(group) ?? []), index]);
     }
-    return places;
+    return indexesByGroup;
   }
 
   /** The last known owner of a request's shards, or an arbitrary group if none is known. */
-  #groupOf(what: C | Q): string {
-    const shards = this.#options.machine.shardsOf(what);
+  #groupOf(request: C | Q): string {
+    const shards = this.#options.machine.shardsOf(request);
     const [first = 0] = shards === 'all' ? [] : shards;
     return this.#owners.get(first) ?? Object.keys(this.#options.groups)[0]!;
   }
@@ -153,44 +153,44 @@ export class ShardedClient<C, R, Q = never, A = never> {
     return connection;
   }
 
-  #learn({ why, shard, to }: ShardObjection): void {
+  #applyRedirect({ why, shard, to }: ShardObjection): void {
     if (why !== 'moved') return;
     // The group does not know the new owner, so reload the routing table.
-    if (to === '') this.#askForOwners().catch(() => {});
+    if (to === '') this.#refreshOwners().catch(() => {});
     else this.#owners.set(shard, to);
   }
 
-  async #askForOwners(): Promise<void> {
-    const known = Object.entries(this.#options.groups).map(async ([group, connection]) => {
+  async #refreshOwners(): Promise<void> {
+    const queries = Object.entries(this.#options.groups).map(async ([group, connection]) => {
       const { owned } = await shardsAt(connection, this.#codec);
-      for (const shards of owned) this.#own(shards, group);
+      for (const shards of owned) this.#setOwner(shards, group);
     });
-    await Promise.all(known);
+    await Promise.all(queries);
   }
 
-  #own({ first, last }: Shards, group: string): void {
+  #setOwner({ first, last }: Shards, group: string): void {
     for (let shard = first; shard <= last; shard++) this.#owners.set(shard, group);
   }
 
   /** Sends a request, following redirects and retrying while its shards are busy. */
-  async #sent<T>(what: C | Q, send: (group: ShardConnection<any>) => Promise<T>): Promise<T> {
-    const untilMs = this.#clock.monotonicMs() + this.#timeoutMs;
-    if (this.#owners.size === 0) await this.#askForOwners();
+  async #route<T>(request: C | Q, send: (group: ShardConnection<any>) => Promise<T>): Promise<T> {
+    const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
+    if (this.#owners.size === 0) await this.#refreshOwners();
     for (;;) {
       try {
-        return await send(this.#connectionOf(this.#groupOf(what)));
+        return await send(this.#connectionOf(this.#groupOf(request)));
       } catch (error) {
-        const objection = objectionIn(error);
-        if (objection === undefined || this.#clock.monotonicMs() >= untilMs) throw error;
-        this.#learn(objection);
-        if (objection.why === 'moved' && objection.to !== '') continue;
+        const redirect = parseRedirect(error);
+        if (redirect === undefined || this.#clock.monotonicMs() >= deadlineMs) throw error;
+        this.#applyRedirect(redirect);
+        if (redirect.why === 'moved' && redirect.to !== '') continue;
       }
-      await new Promise<void>((resolve) => void this.#clock.schedule(againMs, resolve));
+      await new Promise<void>((resolve) => void this.#clock.schedule(retryDelayMs, resolve));
     }
   }
 }
 
-function resultOf<R>(answer: Answer<R>): R {
-  if ('result' in answer) return answer.result;
-  throw new RaftError('RAFT_APPLY_THREW', 'done', answer.error);
+function resultOf<R>(commandResult: CommandResult<R>): R {
+  if ('result' in commandResult) return commandResult.result;
+  throw new RaftError('RAFT_APPLY_THREW', 'done', commandResult.error);
 }

@@ -25,10 +25,10 @@ export function shardedTexts(shardCount = 3): Shardable<Append, string, { shard:
     },
     query: ({ shard }) => texts[shard] ?? '',
     give({ first, last }) {
-      const given = Object.entries(texts).filter(([shard]) => first <= +shard && +shard <= last);
-      return { piece: encode(Object.fromEntries(given)) };
+      const entries = Object.entries(texts).filter(([shard]) => first <= +shard && +shard <= last);
+      return { piece: encode(Object.fromEntries(entries)) };
     },
-    take: (piece) => void Object.assign(texts, decode(piece)),
+    take: (chunk) => void Object.assign(texts, decode(chunk)),
     drop({ first, last }) {
       for (let shard = first; shard <= last; shard++) delete texts[shard];
     },

@@ -5,45 +5,49 @@
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardReading } from '../shards/shardChanges.js';
 
-interface Asked {
+interface PendingValidation {
   readonly reading: ShardReading;
-  readonly heard: (is: boolean | undefined) => void;
+  readonly onValidated: (isUnchanged: boolean | undefined) => void;
 }
 
 /** Validates each of the readings. Reports undefined if the group does not respond. */
-type AskGroup = (
+type SendValidations = (
   group: string,
   readings: readonly ShardReading[],
-  heard: (same: readonly boolean[] | undefined) => void,
+  onValidated: (unchanged: readonly boolean[] | undefined) => void,
 ) => void;
 
 export class SharedReadings {
-  readonly #ask: AskGroup;
+  readonly #send: SendValidations;
   readonly #clock: Pick<Clock, 'defer'>;
   /** The queued validations, by group. */
-  #waiting = new Map<string, Asked[]>();
+  #waiting = new Map<string, PendingValidation[]>();
 
-  constructor(ask: AskGroup, clock: Pick<Clock, 'defer'>) {
-    this.#ask = ask;
+  constructor(send: SendValidations, clock: Pick<Clock, 'defer'>) {
+    this.#send = send;
     this.#clock = clock;
   }
 
   /** Reports whether the shards are unchanged, or undefined if the group does not respond. */
-  isSame(group: string, reading: ShardReading, heard: Asked['heard']): void {
+  isSame(
+    group: string,
+    reading: ShardReading,
+    onValidated: PendingValidation['onValidated'],
+  ): void {
     const waiting = this.#waiting.get(group);
-    if (waiting !== undefined) return void waiting.push({ reading, heard });
-    this.#waiting.set(group, [{ reading, heard }]);
-    if (this.#waiting.size === 1) this.#clock.defer(() => this.#askAll());
+    if (waiting !== undefined) return void waiting.push({ reading, onValidated });
+    this.#waiting.set(group, [{ reading, onValidated }]);
+    if (this.#waiting.size === 1) this.#clock.defer(() => this.#flush());
   }
 
-  #askAll(): void {
+  #flush(): void {
     const waiting = this.#waiting;
     this.#waiting = new Map();
-    for (const [group, all] of waiting) {
-      const readings = all.map(({ reading }) => reading);
-      this.#ask(group, readings, (same) => {
-        for (const [place, { heard }] of all.entries()) {
-          heard(same === undefined ? undefined : same[place] === true);
+    for (const [group, validations] of waiting) {
+      const readings = validations.map(({ reading }) => reading);
+      this.#send(group, readings, (unchanged) => {
+        for (const [index, { onValidated }] of validations.entries()) {
+          onValidated(unchanged === undefined ? undefined : unchanged[index] === true);
         }
       });
     }

@@ -39,20 +39,20 @@
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardObjection } from '../shards/shardable.js';
 import type { SignsOfLife } from './signsOfLife.js';
-import { TransactionDriver, type TransactionEnd } from './transactionDriver.js';
+import { Coordinator, type CoordinatorResult } from './transactionDriver.js';
 import type {
-  Answers,
-  OpenTransaction,
-  Part,
-  Refusal,
-  TransactionAnswer,
+  AbortReason,
+  ParticipantResponse,
+  ResultsByGroup,
+  TransactionPart,
+  TransactionRecord,
 } from './transactionOrder.js';
 
 export interface TransactOptions<C, R> {
   /** Splits the transaction by group. Called for each attempt, because shards move. */
-  readonly parts: () => readonly Part<C>[];
+  readonly parts: () => readonly TransactionPart<C>[];
   /** Called with a redirect when a shard is not in the expected group. */
-  readonly moved: (objection: ShardObjection) => void;
+  readonly moved: (redirect: ShardObjection) => void;
   readonly signs: SignsOfLife<C, R>;
   readonly clock: Clock;
   /** How long to retry, in ms. */
@@ -60,9 +60,9 @@ export interface TransactOptions<C, R> {
   /** Reports success at the commit point, without results, instead of waiting for all groups. */
   readonly isDecisionEnough?: boolean | undefined;
   /** If false, the transaction aborts on a conflict instead of waiting and retrying. */
-  readonly isPatient?: boolean | undefined;
+  readonly waitsForLocks?: boolean | undefined;
   /** Called at least once: when the transaction has finished in all groups, or has to wait. */
-  readonly passed?: (() => void) | undefined;
+  readonly onSettledOrBlocked?: (() => void) | undefined;
 }
 
 /**
@@ -70,141 +70,154 @@ export interface TransactOptions<C, R> {
  * either applied completely or not at all.
  */
 export type Transacted<R> =
-  | { readonly type: 'done'; readonly answers: Answers<R> }
+  | { readonly type: 'done'; readonly answers: ResultsByGroup<R> }
   /** Aborted because a command's precondition failed. `refusal` is that command's result. */
   | { readonly type: 'refused'; readonly refusal: R }
   /** `invalid`: malformed, so nothing was applied and a retry cannot succeed. */
   | { readonly type: 'notDone' | 'unknown' | 'invalid'; readonly reason: string };
 
 /** Upper limit of the exponential backoff between attempts, in ms. */
-const restMaxMs = 32;
+const backoffMaxMs = 32;
 
 /** Runs a transaction as its coordinator, and calls `done` once with the outcome. */
 export function transact<C, R>(
   options: TransactOptions<C, R>,
   done: (outcome: Transacted<R>) => void,
 ): void {
-  new Attempts(options, done).begin();
+  new RetryLoop(options, done).begin();
 }
 
-class Attempts<C, R> {
+class RetryLoop<C, R> {
   readonly #options: TransactOptions<C, R>;
   readonly #done: (outcome: Transacted<R>) => void;
-  readonly #untilMs: number;
-  #count = 0;
+  readonly #deadlineMs: number;
+  #retryCount = 0;
 
   constructor(options: TransactOptions<C, R>, done: (outcome: Transacted<R>) => void) {
     this.#options = options;
     this.#done = done;
-    this.#untilMs = options.clock.monotonicMs() + options.timeoutMs;
+    this.#deadlineMs = options.clock.monotonicMs() + options.timeoutMs;
   }
 
   begin(): void {
-    const { signs, parts: partsOf } = this.#options;
+    const { signs: probe, parts: partsOf } = this.#options;
     const parts = partsOf().toSorted((a, b) => (a.group < b.group ? -1 : 1));
-    const [{ group, commands }, ...others] = parts as [Part<C>, ...Part<C>[]];
-    const hear = (answer: TransactionAnswer<R>) => this.#hear(parts, answer);
-    if (others.length === 0) return signs.ask(group, { order: 'run', commands }, hear);
-    const names = others.map((part) => part.group);
-    signs.from(names, (silent) => {
-      if (silent === undefined) signs.ask(group, { order: 'begin', parts }, hear);
-      else this.#again(`group ${silent} does not answer`);
+    const [{ group, commands }, ...others] = parts as [TransactionPart<C>, ...TransactionPart<C>[]];
+    const onResponse = (response: ParticipantResponse<R>) => this.#onFirstResponse(parts, response);
+    if (others.length === 0) return probe.send(group, { order: 'run', commands }, onResponse);
+    const otherGroups = others.map((part) => part.group);
+    probe.check(otherGroups, (unresponsiveGroup) => {
+      if (unresponsiveGroup === undefined) probe.send(group, { order: 'begin', parts }, onResponse);
+      else this.#retry(`group ${unresponsiveGroup} does not answer`);
     });
   }
 
-  #hear(parts: readonly Part<C>[], answer: TransactionAnswer<R>): void {
+  #onFirstResponse(parts: readonly TransactionPart<C>[], response: ParticipantResponse<R>): void {
     const { group } = parts[0]!;
-    switch (answer.verdict) {
+    switch (response.verdict) {
       case 'begun': {
-        const { transaction, life, floor } = answer;
-        return this.#drive({ transaction, life, parts }, floor);
+        const { transaction, life, floor } = response;
+        return this.#coordinate({ transaction, life, parts }, floor);
       }
       case 'decided':
-        return this.#end({ type: 'done', answers: { [group]: answer.answers ?? [] } });
+        return this.#finish({ type: 'done', answers: { [group]: response.answers ?? [] } });
       case 'busy':
-        return this.#again(`shard ${answer.objection.shard} is locked by another transaction`);
+        return this.#retry(`shard ${response.objection.shard} is locked by another transaction`);
       case 'refused':
-        return this.#refuse(answer.why);
+        return this.#onRejected(response.why);
       // The command certainly had no effect, so a retry is safe.
       case 'notDone':
-        return this.#again(`group ${group} is unavailable: ${answer.reason}`);
+        return this.#retry(`group ${group} is unavailable: ${response.reason}`);
       case 'malformed':
-        return this.#end({ type: 'invalid', reason: answer.reason });
+        return this.#finish({ type: 'invalid', reason: response.reason });
       default: {
-        const reason = answer.verdict === 'unknown' ? `: ${answer.reason}` : '';
-        return this.#end({ type: 'unknown', reason: `group ${group} has not answered${reason}` });
+        const reason = response.verdict === 'unknown' ? `: ${response.reason}` : '';
+        return this.#finish({
+          type: 'unknown',
+          reason: `group ${group} has not answered${reason}`,
+        });
       }
     }
   }
 
-  #refuse(why: Refusal<R>): void {
-    if ('refusal' in why) return this.#end({ type: 'refused', refusal: why.refusal });
-    const { objection } = why;
+  #onRejected(rejection: AbortReason<R>): void {
+    if ('refusal' in rejection)
+      return this.#finish({ type: 'refused', refusal: rejection.refusal });
+    const { objection } = rejection;
     this.#options.moved(objection);
-    this.#again(`shard ${objection.shard} has moved to ${objection.to || 'another group'}`);
+    this.#retry(`shard ${objection.shard} has moved to ${objection.to || 'another group'}`);
   }
 
   /** Retries after an attempt that had no effect, unless the deadline has passed. */
-  #again(reason: string): void {
-    const { clock, isPatient = true, passed } = this.#options;
-    const isOver = !isPatient || clock.monotonicMs() >= this.#untilMs;
-    if (isOver) return this.#end({ type: 'notDone', reason });
-    passed?.();
-    clock.schedule(Math.min(restMaxMs, 2 ** this.#count++), () => this.begin());
+  #retry(reason: string): void {
+    const { clock, waitsForLocks = true, onSettledOrBlocked } = this.#options;
+    const shouldGiveUp = !waitsForLocks || clock.monotonicMs() >= this.#deadlineMs;
+    if (shouldGiveUp) return this.#finish({ type: 'notDone', reason });
+    onSettledOrBlocked?.();
+    clock.schedule(Math.min(backoffMaxMs, 2 ** this.#retryCount++), () => this.begin());
   }
 
-  #end(outcome: Transacted<R>): void {
+  #finish(outcome: Transacted<R>): void {
     this.#done(outcome);
-    this.#options.passed?.();
+    this.#options.onSettledOrBlocked?.();
   }
 
   /** Coordinates the transaction until it finishes or the deadline passes. */
-  #drive(transaction: OpenTransaction<C>, floor: number): void {
-    const { signs, clock, isDecisionEnough, isPatient = true, passed } = this.#options;
-    let isAnswered = false;
-    const answer = (outcome: () => void) => {
-      if (isAnswered) return;
-      isAnswered = true;
-      outcome();
-    };
-    const driver = new TransactionDriver<C, R>({
-      transaction,
-      floor: () => floor,
-      ask: signs.ask,
+  #coordinate(transaction: TransactionRecord<C>, floor: number): void {
+    const {
+      signs: probe,
       clock,
-      isForAnother: false,
-      patienceMs: isPatient ? undefined : 0,
-      waits: passed,
-      decided: () => {
-        if (isDecisionEnough === true) answer(() => this.#done({ type: 'done', answers: {} }));
+      isDecisionEnough: returnsAtCommit,
+      waitsForLocks = true,
+      onSettledOrBlocked,
+    } = this.#options;
+    let isReported = false;
+    const reportOnce = (report: () => void) => {
+      if (isReported) return;
+      isReported = true;
+      report();
+    };
+    const coordinator = new Coordinator<C, R>({
+      transaction,
+      lowWatermark: () => floor,
+      send: probe.send,
+      clock,
+      isRecovery: false,
+      lockTimeoutMs: waitsForLocks ? undefined : 0,
+      onBlocked: onSettledOrBlocked,
+      onCommitted: () => {
+        if (returnsAtCommit === true) reportOnce(() => this.#done({ type: 'done', answers: {} }));
       },
-      ended(end) {
+      onFinished(end) {
         cancel();
-        answer(() => conclude(end));
-        passed?.();
+        reportOnce(() => conclude(end));
+        onSettledOrBlocked?.();
       },
     });
-    const conclude = (end: TransactionEnd<R>) => this.#conclude(transaction, end);
-    const cancel = clock.schedule(this.#untilMs - clock.monotonicMs(), () => {
-      driver.stop();
+    const conclude = (end: CoordinatorResult<R>) => this.#conclude(transaction, end);
+    const cancel = clock.schedule(this.#deadlineMs - clock.monotonicMs(), () => {
+      coordinator.stop();
       const reason = 'not all groups have answered in time';
-      answer(() => this.#done({ type: 'unknown', reason }));
-      passed?.();
+      reportOnce(() => this.#done({ type: 'unknown', reason }));
+      onSettledOrBlocked?.();
     });
   }
 
-  #conclude({ parts }: OpenTransaction<C>, { isDone, answers, why }: TransactionEnd<R>): void {
+  #conclude(
+    { parts }: TransactionRecord<C>,
+    { isCommitted: isDone, answers, abortReason: why }: CoordinatorResult<R>,
+  ): void {
     if (isDone === false) {
       return why === undefined
-        ? this.#again('lock conflict with another transaction')
-        : this.#refuse(why);
+        ? this.#retry('lock conflict with another transaction')
+        : this.#onRejected(why);
     }
-    const isWhole = parts.every(({ group }) => Object.hasOwn(answers, group));
-    if (isDone === true && isWhole) return this.#end({ type: 'done', answers });
+    const hasAllResults = parts.every(({ group }) => Object.hasOwn(answers, group));
+    if (isDone === true && hasAllResults) return this.#finish({ type: 'done', answers });
     const reason =
       isDone === true
         ? 'committed, but the results were lost'
         : 'the outcome is no longer recorded';
-    this.#end({ type: 'unknown', reason });
+    this.#finish({ type: 'unknown', reason });
   }
 }

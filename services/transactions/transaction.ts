@@ -7,15 +7,15 @@
  */
 import { assign, setup } from 'xstate';
 
-export interface TransactionContext {
+export interface CoordinatorContext {
   /** The middle participants that are not prepared yet, in locking order. */
-  readonly toHold: readonly string[];
+  readonly toPrepare: readonly string[];
   /** A participant voted no, or the wait for a lock timed out. */
-  readonly isRefused: boolean;
+  readonly mustAbort: boolean;
   /** The last participant's decision; undefined until it is known. */
-  readonly isDone: boolean | undefined;
+  readonly isCommitted: boolean | undefined;
   /** The middle participants that have not committed or aborted yet. */
-  readonly toEnd: readonly string[];
+  readonly toResolve: readonly string[];
 }
 
 export type TransactionEvent =
@@ -38,29 +38,29 @@ export type TransactionEvent =
 
 export const transactionMachine = setup({
   types: {
-    context: {} as TransactionContext,
+    context: {} as CoordinatorContext,
     events: {} as TransactionEvent,
     input: {} as { readonly between: readonly string[] },
   },
   guards: {
-    isDecided: ({ context }) => context.isDone !== undefined,
+    isDecided: ({ context }) => context.isCommitted !== undefined,
     /** All middle participants are prepared, or the transaction will abort anyway. */
-    isReady: ({ context }) => context.isRefused || context.toHold.length === 0,
-    isUndecided: ({ context }) => context.isDone === undefined,
-    isEndedBetween: ({ context }) => context.toEnd.length === 0,
+    isReady: ({ context }) => context.mustAbort || context.toPrepare.length === 0,
+    isUndecided: ({ context }) => context.isCommitted === undefined,
+    isEndedBetween: ({ context }) => context.toResolve.length === 0,
   },
   actions: {
-    noteHeld: assign({ toHold: ({ context }) => context.toHold.slice(1) }),
-    noteRefusal: assign({ isRefused: true }),
+    noteHeld: assign({ toPrepare: ({ context }) => context.toPrepare.slice(1) }),
+    noteRefusal: assign({ mustAbort: true }),
     noteDecision: assign({
-      isDone: ({ event }) => event.type === 'decided' && event.isDone,
+      isCommitted: ({ event }) => event.type === 'decided' && event.isDone,
     }),
     noteEnd: assign({
-      toEnd: ({ context, event }) =>
-        context.toEnd.filter((group) => event.type !== 'ended' || group !== event.group),
+      toResolve: ({ context, event }) =>
+        context.toResolve.filter((group) => event.type !== 'ended' || group !== event.group),
     }),
     /** Another coordinator has finished. The first participant may still know the outcome. */
-    noteOver: assign({ toEnd: [], isDone: ({ context }) => context.isDone ?? false }),
+    noteOver: assign({ toResolve: [], isCommitted: ({ context }) => context.isCommitted ?? false }),
     /** Prepares the next middle participant. */
     hold: () => {},
     /** Asks the last participant for the commit decision. */
@@ -75,10 +75,10 @@ export const transactionMachine = setup({
 }).createMachine({
   id: 'transaction',
   context: ({ input }) => ({
-    toHold: input.between,
-    isRefused: false,
-    isDone: undefined,
-    toEnd: input.between,
+    toPrepare: input.between,
+    mustAbort: false,
+    isCommitted: undefined,
+    toResolve: input.between,
   }),
   initial: 'goingOn',
   on: {

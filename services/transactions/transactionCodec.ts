@@ -1,20 +1,20 @@
 /** Encodings of the two-phase-commit protocol, for JSON and for binary state machines. */
-import type { TransactionOrder, TransactionVerdict } from './transactionOrder.js';
+import type { TransactionCommand, TransactionVerdict } from './transactionOrder.js';
 
 /**
  * Embeds the two-phase-commit protocol in a state machine's command and result types. `order`
  * encodes a protocol command and `answer` encodes its response.
  */
 export interface TransactionCodec<C, R> {
-  order(order: TransactionOrder<C, R>): C;
+  order(order: TransactionCommand<C, R>): C;
   /** Decodes a protocol command. Returns undefined for any other command. */
-  readOrder(command: C): TransactionOrder<C, R> | undefined;
+  readOrder(command: C): TransactionCommand<C, R> | undefined;
   answer(verdict: TransactionVerdict<R>): R;
   /** Decodes a protocol response. Returns undefined for any other result. */
   readAnswer(answer: unknown): TransactionVerdict<R> | undefined;
 }
 
-interface Marked {
+interface TransactionEnvelope {
   readonly '@transactions'?: unknown;
 }
 
@@ -22,74 +22,76 @@ interface Marked {
 export const jsonTransactionCodec: TransactionCodec<unknown, unknown> = {
   order: (order) => ({ '@transactions': order }),
   readOrder: (command) =>
-    (command as Marked | null | undefined)?.['@transactions'] as
-      | TransactionOrder<unknown, unknown>
+    (command as TransactionEnvelope | null | undefined)?.['@transactions'] as
+      | TransactionCommand<unknown, unknown>
       | undefined,
   answer: (verdict) => ({ '@transactions': verdict }),
   readAnswer: (answer) =>
-    (answer as Marked | null | undefined)?.['@transactions'] as
+    (answer as TransactionEnvelope | null | undefined)?.['@transactions'] as
       | TransactionVerdict<unknown>
       | undefined,
 };
 
 /** The codec for binary commands and results. No other command may start with `commandOpcode`. */
 export function bytesTransactionCodec(
-  orderCode: number,
-  answerCode: number,
+  commandOpcode: number,
+  responseOpcode: number,
 ): TransactionCodec<Uint8Array, Uint8Array> {
   return {
-    order: (order) => encodeWithBytes(orderCode, order),
+    order: (order) => encodeWithBytes(commandOpcode, order),
     readOrder: (command) =>
-      command[0] === orderCode
-        ? (decodeWithBytes(command) as TransactionOrder<Uint8Array, Uint8Array>)
+      command[0] === commandOpcode
+        ? (decodeWithBytes(command) as TransactionCommand<Uint8Array, Uint8Array>)
         : undefined,
-    answer: (verdict) => encodeWithBytes(answerCode, verdict),
+    answer: (verdict) => encodeWithBytes(responseOpcode, verdict),
     readAnswer: (answer) =>
-      (answer as Uint8Array)[0] === answerCode
+      (answer as Uint8Array)[0] === responseOpcode
         ? (decodeWithBytes(answer as Uint8Array) as TransactionVerdict<Uint8Array>)
         : undefined,
   };
 }
 
 /** Stands in for a byte array in the JSON text: its range in the payload after that text. */
-interface Place {
+interface BytesReference {
   readonly bytes: readonly [start: number, end: number];
 }
 
-const headBytes = 1 + 4;
+const headerBytes = 1 + 4;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /** Layout: opcode, JSON length (u32, big-endian), JSON text, then the value's byte arrays. */
-function encodeWithBytes(code: number, value: object): Uint8Array {
+function encodeWithBytes(opcode: number, value: object): Uint8Array {
   const parts: Uint8Array[] = [];
   let length = 0;
-  const json = replaced(value, (one) => {
-    if (!(one instanceof Uint8Array)) return undefined;
-    parts.push(one);
-    length += one.length;
-    return { bytes: [length - one.length, length] } satisfies Place;
+  const json = deepReplace(value, (child) => {
+    if (!(child instanceof Uint8Array)) return undefined;
+    parts.push(child);
+    length += child.length;
+    return { bytes: [length - child.length, length] } satisfies BytesReference;
   });
   const text = encoder.encode(JSON.stringify(json));
-  const whole = new Uint8Array(headBytes + text.length + length);
-  whole[0] = code;
-  new DataView(whole.buffer).setUint32(1, text.length);
-  whole.set(text, headBytes);
-  let at = headBytes + text.length;
+  const encoded = new Uint8Array(headerBytes + text.length + length);
+  encoded[0] = opcode;
+  new DataView(encoded.buffer).setUint32(1, text.length);
+  encoded.set(text, headerBytes);
+  let offset = headerBytes + text.length;
   for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
+    encoded.set(part, offset);
+    offset += part.length;
   }
-  return whole;
+  return encoded;
 }
 
 /** The inverse of {@link encodeWithBytes}. Copies byte arrays, so the entry is not retained. */
-function decodeWithBytes(whole: Uint8Array): unknown {
-  const view = new DataView(whole.buffer, whole.byteOffset, whole.length);
-  const begin = headBytes + view.getUint32(1);
-  const json = JSON.parse(decoder.decode(whole.subarray(headBytes, begin))) as object;
-  return replaced(json, ({ bytes }: Partial<Place>) =>
-    Array.isArray(bytes) ? whole.slice(begin + bytes[0]!, begin + bytes[1]!) : undefined,
+function decodeWithBytes(encoded: Uint8Array): unknown {
+  const view = new DataView(encoded.buffer, encoded.byteOffset, encoded.length);
+  const payloadStart = headerBytes + view.getUint32(1);
+  const json = JSON.parse(decoder.decode(encoded.subarray(headerBytes, payloadStart))) as object;
+  return deepReplace(json, ({ bytes }: Partial<BytesReference>) =>
+    Array.isArray(bytes)
+      ? encoded.slice(payloadStart + bytes[0]!, payloadStart + bytes[1]!)
+      : undefined,
   );
 }
 
@@ -97,13 +99,13 @@ function decodeWithBytes(whole: Uint8Array): unknown {
  * Deep-copies a JSON value, substituting the objects for which `replace` returns a value. A
  * `JSON.stringify` replacer or `JSON.parse` reviver is about 50 % slower.
  */
-function replaced(value: object, replace: (one: object) => object | undefined): object {
-  const other = replace(value);
-  if (other !== undefined) return other;
+function deepReplace(value: object, replace: (child: object) => object | undefined): object {
+  const replacement = replace(value);
+  if (replacement !== undefined) return replacement;
   const copy = (Array.isArray(value) ? value.slice() : { ...value }) as Record<string, unknown>;
   for (const key of Object.keys(copy)) {
-    const one = copy[key];
-    if (typeof one === 'object' && one !== null) copy[key] = replaced(one, replace);
+    const child = copy[key];
+    if (typeof child === 'object' && child !== null) copy[key] = deepReplace(child, replace);
   }
   return copy;
 }

@@ -5,166 +5,182 @@
  */
 import { type Actor, createActor } from 'xstate';
 import type { Cancel, Clock } from '../../actors/time/clock.js';
-import { own, ownerOf } from '../shards/actorOwner.js';
-import { between, eventOf, ordersOf } from './ordersOf.js';
+import { getActorOwner, setActorOwner } from '../shards/actorOwner.js';
+import { commandsToSend, eventForResponse, middleParticipants } from './ordersOf.js';
 import { type TransactionEvent, transactionMachine } from './transaction.js';
 import type {
-  Answers,
-  OpenTransaction,
-  Refusal,
-  TransactionAnswer,
-  TransactionOrder,
+  AbortReason,
+  ParticipantResponse,
+  ResultsByGroup,
+  TransactionCommand,
+  TransactionRecord,
 } from './transactionOrder.js';
 
 /** Sends a protocol command to a group. Calls `onResponse` once, asynchronously. */
 export type AskGroup<C, R> = (
   group: string,
-  order: TransactionOrder<C, R>,
-  heard: (answer: TransactionAnswer<R>) => void,
+  command: TransactionCommand<C, R>,
+  onResponse: (response: ParticipantResponse<R>) => void,
 ) => void;
 
 /** The outcome of a transaction, as far as this coordinator has observed it. */
-export interface TransactionEnd<R> {
+export interface CoordinatorResult<R> {
   /** Undefined if the transaction has finished and its outcome is no longer recorded. */
-  readonly isDone: boolean | undefined;
-  readonly answers: Answers<R>;
+  readonly isCommitted: boolean | undefined;
+  readonly answers: ResultsByGroup<R>;
   /** The reason for an abort, if known. */
-  readonly why: Refusal<R> | undefined;
+  readonly abortReason: AbortReason<R> | undefined;
 }
 
-export interface TransactionDriverOptions<C, R> {
-  readonly transaction: OpenTransaction<C>;
+export interface CoordinatorOptions<C, R> {
+  readonly transaction: TransactionRecord<C>;
   /** Returns the latest known low watermark of the first participant. */
-  readonly floor: () => number;
-  readonly ask: AskGroup<C, R>;
+  readonly lowWatermark: () => number;
+  readonly send: AskGroup<C, R>;
   readonly clock: Clock;
   /** True for a recovery coordinator, which stores the results for the original one to fetch. */
-  readonly isForAnother: boolean;
+  readonly isRecovery: boolean;
   /** An undecided transaction that is still blocked after this time aborts, in ms (2,000). */
-  readonly patienceMs?: number | undefined;
+  readonly lockTimeoutMs?: number | undefined;
   /** Called before each backoff. */
-  readonly waits?: (() => void) | undefined;
+  readonly onBlocked?: (() => void) | undefined;
   /** Called when the commit decision becomes known. Not called for an abort. */
-  readonly decided?: () => void;
+  readonly onCommitted?: () => void;
   /** Called when the transaction has finished in all participants. */
-  readonly ended: (end: TransactionEnd<R>) => void;
+  readonly onFinished: (result: CoordinatorResult<R>) => void;
 }
 
 /** Exponential backoff after a busy or missing response, in ms. */
-const restMinMs = 1;
-const restMaxMs = 64;
+const backoffMinMs = 1;
+const backoffMaxMs = 64;
 
 /** The effects that the statechart's actions invoke. */
-interface Driving {
-  ask(): void;
-  rest(): void;
+interface CoordinatorEffects {
+  sendCommands(): void;
+  backOff(): void;
 }
 
-const ask = ({ self }: { readonly self: object }) => (ownerOf(self) as Driving).ask();
-const rest = ({ self }: { readonly self: object }) => (ownerOf(self) as Driving).rest();
+const sendCommands = ({ self }: { readonly self: object }) =>
+  (getActorOwner(self) as CoordinatorEffects).sendCommands();
+const backOff = ({ self }: { readonly self: object }) =>
+  (getActorOwner(self) as CoordinatorEffects).backOff();
 
 /** Shared by all coordinators, because `provide` costs more than running a transaction. */
 const machine = transactionMachine.provide({
-  actions: { hold: ask, askToDecide: ask, end: ask, close: ask, rest },
+  actions: {
+    hold: sendCommands,
+    askToDecide: sendCommands,
+    end: sendCommands,
+    close: sendCommands,
+    rest: backOff,
+  },
 });
 
-export class TransactionDriver<C, R> {
-  readonly #options: TransactionDriverOptions<C, R>;
+export class Coordinator<C, R> {
+  readonly #options: CoordinatorOptions<C, R>;
   readonly #actor: Actor<typeof transactionMachine>;
-  readonly #sinceMs: number;
-  #answers: Answers<R> = {};
-  #why: Refusal<R> | undefined;
-  #isDone: boolean | undefined;
+  readonly #startMs: number;
+  #results: ResultsByGroup<R> = {};
+  #abortReason: AbortReason<R> | undefined;
+  #isCommitted: boolean | undefined;
   /** Numbers the rounds of requests, so that responses to earlier rounds can be ignored. */
-  #question = 0;
-  #rests = 0;
-  #cancel: Cancel | undefined;
+  #round = 0;
+  #backoffCount = 0;
+  #cancelBackoff: Cancel | undefined;
   #isStopped = false;
 
-  constructor(options: TransactionDriverOptions<C, R>) {
+  constructor(options: CoordinatorOptions<C, R>) {
     this.#options = options;
-    this.#sinceMs = options.clock.monotonicMs();
-    const input = { between: between(options.transaction) };
+    this.#startMs = options.clock.monotonicMs();
+    const input = { between: middleParticipants(options.transaction) };
     this.#actor = createActor(machine, { input });
-    const driving: Driving = {
-      ask: () => this.#soon(() => this.#ask()),
-      rest: () => this.#rest(),
+    const effects: CoordinatorEffects = {
+      sendCommands: () => this.#defer(() => this.#sendCommands()),
+      backOff: () => this.#backOff(),
     };
-    own(this.#actor, driving);
+    setActorOwner(this.#actor, effects);
     this.#actor.start();
   }
 
   /** Stops this coordinator. If the transaction is unfinished, another one takes over. */
   stop(): void {
     this.#isStopped = true;
-    this.#cancel?.();
+    this.#cancelBackoff?.();
     this.#actor.stop();
   }
 
   /** Defers `run`, so that nothing is sent while an entry is applied or the chart is in a step. */
-  #soon(run: () => void): void {
-    const question = ++this.#question;
+  #defer(run: () => void): void {
+    const round = ++this.#round;
     this.#options.clock.defer(() => {
-      if (!this.#isStopped && question === this.#question) run();
+      if (!this.#isStopped && round === this.#round) run();
     });
   }
 
-  #ask(): void {
-    const { transaction, floor, ask, isForAnother } = this.#options;
-    const question = this.#question;
-    for (const [group, order] of ordersOf<C, R>(this.#actor.getSnapshot(), transaction, floor())) {
-      const isClose = order.order === 'close' && isForAnother;
-      ask(group, isClose ? { ...order, answers: this.#answers } : order, (answer) =>
-        this.#hear(question, group, answer),
+  #sendCommands(): void {
+    const { transaction, lowWatermark, send, isRecovery } = this.#options;
+    const round = this.#round;
+    for (const [group, command] of commandsToSend<C, R>(
+      this.#actor.getSnapshot(),
+      transaction,
+      lowWatermark(),
+    )) {
+      const storesResults = command.order === 'close' && isRecovery;
+      send(group, storesResults ? { ...command, answers: this.#results } : command, (response) =>
+        this.#onResponse(round, group, response),
       );
     }
   }
 
-  #hear(question: number, group: string, answer: TransactionAnswer<R>): void {
+  #onResponse(round: number, group: string, response: ParticipantResponse<R>): void {
     if (this.#isStopped) return;
-    this.#note(group, answer);
-    const event = eventOf(group, answer);
+    this.#recordResponse(group, response);
+    const event = eventForResponse(group, response);
     // A participant's commit or abort is final, so even a late response counts.
-    if (question === this.#question || event.type === 'ended') this.#send(event);
+    if (round === this.#round || event.type === 'ended') this.#sendEvent(event);
   }
 
-  #note(group: string, answer: TransactionAnswer<R>): void {
-    if (answer.verdict === 'refused') this.#why ??= answer.why;
-    if (answer.verdict === 'decided' || answer.verdict === 'ended') {
-      if (answer.answers !== undefined) {
-        this.#answers = { ...this.#answers, [group]: answer.answers };
+  #recordResponse(group: string, response: ParticipantResponse<R>): void {
+    if (response.verdict === 'refused') this.#abortReason ??= response.why;
+    if (response.verdict === 'decided' || response.verdict === 'ended') {
+      if (response.answers !== undefined) {
+        this.#results = { ...this.#results, [group]: response.answers };
       }
     }
-    if (answer.verdict === 'decided') {
-      this.#why ??= answer.why;
-      const isNews = this.#isDone === undefined && answer.isDone;
-      this.#isDone = answer.isDone;
-      if (isNews) this.#options.decided?.();
+    if (response.verdict === 'decided') {
+      this.#abortReason ??= response.why;
+      const isNewlyCommitted = this.#isCommitted === undefined && response.isDone;
+      this.#isCommitted = response.isDone;
+      if (isNewlyCommitted) this.#options.onCommitted?.();
     }
-    if (answer.verdict === 'closed') {
-      this.#answers = { ...this.#answers, ...answer.answers };
-      this.#isDone ??= answer.isDone;
+    if (response.verdict === 'closed') {
+      this.#results = { ...this.#results, ...response.answers };
+      this.#isCommitted ??= response.isDone;
     }
   }
 
-  #rest(): void {
-    const { clock, patienceMs = 2_000, waits } = this.#options;
-    waits?.();
-    this.#question++;
-    this.#cancel?.();
-    const ms = Math.min(restMaxMs, restMinMs * 2 ** this.#rests++);
-    this.#cancel = clock.schedule(ms, () => {
-      const isLate = clock.monotonicMs() - this.#sinceMs > patienceMs;
-      if (isLate) this.#send({ type: 'late' });
-      this.#send({ type: 'wake' });
+  #backOff(): void {
+    const { clock, lockTimeoutMs = 2_000, onBlocked } = this.#options;
+    onBlocked?.();
+    this.#round++;
+    this.#cancelBackoff?.();
+    const delayMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#backoffCount++);
+    this.#cancelBackoff = clock.schedule(delayMs, () => {
+      const isLate = clock.monotonicMs() - this.#startMs > lockTimeoutMs;
+      if (isLate) this.#sendEvent({ type: 'late' });
+      this.#sendEvent({ type: 'wake' });
     });
   }
 
-  #send(event: TransactionEvent): void {
+  #sendEvent(event: TransactionEvent): void {
     if (this.#isStopped) return;
     this.#actor.send(event);
     if (this.#actor.getSnapshot().status !== 'done') return;
     this.stop();
-    this.#options.ended({ isDone: this.#isDone, answers: this.#answers, why: this.#why });
+    this.#options.onFinished({
+      isCommitted: this.#isCommitted,
+      answers: this.#results,
+      abortReason: this.#abortReason,
+    });
   }
 }

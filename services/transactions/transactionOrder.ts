@@ -6,13 +6,13 @@
 import type { ShardObjection } from '../shards/shardable.js';
 
 /** One participant's share of a transaction. */
-export interface Part<C> {
+export interface TransactionPart<C> {
   readonly group: string;
   readonly commands: readonly C[];
 }
 
 /** The transaction record, which the first participant keeps until the transaction finishes. */
-export interface OpenTransaction<C> {
+export interface TransactionRecord<C> {
   /** The transaction id: the index of its `begin` entry in the first participant's log. */
   readonly transaction: number;
   /** The first participant's incarnation: how often it has left and been emptied. Default: 0. */
@@ -20,11 +20,11 @@ export interface OpenTransaction<C> {
   /** When the transaction began, in log time (ms since 1970). */
   readonly at?: number | undefined;
   /** At least two parts, in ascending order of group name. */
-  readonly parts: readonly Part<C>[];
+  readonly parts: readonly TransactionPart<C>[];
 }
 
 /** Identifies a transaction to the middle and last participants. */
-interface Known {
+interface TransactionIdentity {
   /** The first participant. */
   readonly from: string;
   readonly transaction: number;
@@ -37,19 +37,19 @@ interface Known {
  * A protocol command. `begin` and `hold` prepare the first and a middle participant, and `decide`
  * requests the commit decision from the last. `isDone` is true to commit and false to abort.
  */
-export type TransactionOrder<C, R> =
+export type TransactionCommand<C, R> =
   /** One-phase commit for a transaction with a single participant. Takes no locks. */
   | { readonly order: 'run'; readonly commands: readonly C[] }
-  | { readonly order: 'begin'; readonly parts: readonly Part<C>[] }
-  | (Known & { readonly order: 'hold'; readonly commands: readonly C[] })
-  | (Known & {
+  | { readonly order: 'begin'; readonly parts: readonly TransactionPart<C>[] }
+  | (TransactionIdentity & { readonly order: 'hold'; readonly commands: readonly C[] })
+  | (TransactionIdentity & {
       readonly order: 'decide';
       readonly commands: readonly C[];
       /** Whether all other participants are prepared. If false, the decision is to abort. */
       readonly isReady: boolean;
     })
   /** Commits or aborts at a middle participant. */
-  | (Known & { readonly order: 'end'; readonly isDone: boolean })
+  | (TransactionIdentity & { readonly order: 'end'; readonly isDone: boolean })
   /** Commits or aborts at the first participant, after all others, and deletes the record. */
   | {
       readonly order: 'close';
@@ -59,22 +59,22 @@ export type TransactionOrder<C, R> =
        * The other participants' results. Set by a recovery coordinator, so that the original
        * coordinator can still fetch them.
        */
-      readonly answers?: Answers<R> | undefined;
+      readonly answers?: ResultsByGroup<R> | undefined;
     };
 
 /** A participant's response, or a delivery failure. `notDone`: the command had no effect. */
-export type TransactionAnswer<R> =
+export type ParticipantResponse<R> =
   | TransactionVerdict<R>
   | { readonly verdict: 'notDone' | 'unknown'; readonly reason: string };
 
 /** The result of one command, or the message of the error that it threw. */
-export type Answer<R> = { readonly result: R } | { readonly error: string };
+export type CommandResult<R> = { readonly result: R } | { readonly error: string };
 
 /** The results of a transaction's commands, by group. */
-export type Answers<R> = Readonly<Record<string, readonly Answer<R>[]>>;
+export type ResultsByGroup<R> = Readonly<Record<string, readonly CommandResult<R>[]>>;
 
 /** The reason for a no vote: a redirect for a shard that has moved, or a failed precondition. */
-export type Refusal<R> = { readonly objection: ShardObjection } | { readonly refusal: R };
+export type AbortReason<R> = { readonly objection: ShardObjection } | { readonly refusal: R };
 
 /** The deterministic result of applying a protocol command. `begun` and `held` are yes votes. */
 export type TransactionVerdict<R> =
@@ -87,20 +87,20 @@ export type TransactionVerdict<R> =
   | { readonly verdict: 'held' }
   /** No effect: the shards are locked by another transaction, or migrating. */
   | { readonly verdict: 'busy'; readonly objection: ShardObjection }
-  | { readonly verdict: 'refused'; readonly why: Refusal<R> }
+  | { readonly verdict: 'refused'; readonly why: AbortReason<R> }
   /** The commit decision. The first one is final, and repeated requests return it again. */
   | {
       readonly verdict: 'decided';
       readonly isDone: boolean;
-      readonly answers?: readonly Answer<R>[] | undefined;
-      readonly why?: Refusal<R> | undefined;
+      readonly answers?: readonly CommandResult<R>[] | undefined;
+      readonly why?: AbortReason<R> | undefined;
     }
-  | { readonly verdict: 'ended'; readonly answers?: readonly Answer<R>[] | undefined }
+  | { readonly verdict: 'ended'; readonly answers?: readonly CommandResult<R>[] | undefined }
   /** The outcome and all participants' results, if the first participant still has them. */
   | {
       readonly verdict: 'closed';
       readonly isDone?: boolean | undefined;
-      readonly answers?: Answers<R> | undefined;
+      readonly answers?: ResultsByGroup<R> | undefined;
     }
   /** The transaction is below the low watermark, so the command is stale. */
   | { readonly verdict: 'over' }

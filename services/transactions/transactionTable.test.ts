@@ -2,53 +2,53 @@
 import { expect, it } from 'vitest';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { type Append, shardedTexts } from './shardedTexts.fixture.js';
-import type { TransactionOrder } from './transactionOrder.js';
-import { TransactionTable } from './transactionTable.js';
+import type { TransactionCommand } from './transactionOrder.js';
+import { Participant } from './transactionTable.js';
 
-function tableOf(group: string) {
+function createParticipant(group: string) {
   const machine = shardedTexts();
-  const table = new TransactionTable<Append, string>({
+  const table = new Participant<Append, string>({
     group,
-    life: () => undefined,
-    objectionTo: () => undefined,
+    incarnation: () => undefined,
+    redirectFor: () => undefined,
     shardsOf: (command) => (command.text === 'all' ? 'all' : machine.shardsOf(command)),
     refuses: (command) => machine.refuses!(command),
     run: (command, entry) => machine.apply(command, entry),
   });
   let index = 0;
-  const give = (order: TransactionOrder<Append, string>) =>
-    table.carryOut(order, { index: ++index, at: 0 } as AppliedEntry);
-  return { table, give };
+  const apply = (command: TransactionCommand<Append, string>) =>
+    table.apply(command, { index: ++index, at: 0 } as AppliedEntry);
+  return { table, give: apply };
 }
 
 const commands = [{ shard: 0, text: 'x' }];
 const parts = ['a', 'b', 'c'].map((group) => ({ group, commands }));
 
 it('rejects a begin that is misaddressed, unsorted, for one group or for all shards', () => {
-  const { table, give } = tableOf('b');
+  const { table, give: apply } = createParticipant('b');
   const verdict = 'malformed';
-  expect(give({ order: 'begin', parts })).toMatchObject({ verdict });
-  expect(give({ order: 'begin', parts: parts.slice(1, 2) })).toMatchObject({ verdict });
-  expect(give({ order: 'begin', parts: parts.slice(1).toReversed() })).toMatchObject({ verdict });
-  const all = { group: 'b', commands: [{ shard: 0, text: 'all' }] };
-  expect(give({ order: 'begin', parts: [all, parts[2]!] })).toMatchObject({ verdict });
-  expect(table.held.size).toBe(0);
+  expect(apply({ order: 'begin', parts })).toMatchObject({ verdict });
+  expect(apply({ order: 'begin', parts: parts.slice(1, 2) })).toMatchObject({ verdict });
+  expect(apply({ order: 'begin', parts: parts.slice(1).toReversed() })).toMatchObject({ verdict });
+  const allShardsPart = { group: 'b', commands: [{ shard: 0, text: 'all' }] };
+  expect(apply({ order: 'begin', parts: [allShardsPart, parts[2]!] })).toMatchObject({ verdict });
+  expect(table.locks.size).toBe(0);
   expect(table.pack()).toBeUndefined();
 });
 
 it('releases the locks of transactions that a lost group began', () => {
-  const { table, give } = tableOf('b');
-  const known = { from: 'a', transaction: 7, floor: 7, commands };
-  expect(give({ order: 'hold', ...known })).toEqual({ verdict: 'held' });
-  expect([...table.held.keys()]).toEqual([0]);
-  table.giveUp((group) => group === 'a');
-  expect(table.held.size).toBe(0);
+  const { table, give: apply } = createParticipant('b');
+  const identity = { from: 'a', transaction: 7, floor: 7, commands };
+  expect(apply({ order: 'hold', ...identity })).toEqual({ verdict: 'held' });
+  expect([...table.locks.keys()]).toEqual([0]);
+  table.abandonLostGroups((group) => group === 'a');
+  expect(table.locks.size).toBe(0);
 });
 
 it('accepts a new incarnation of a group and rejects the old one', () => {
-  const { give } = tableOf('b');
+  const { give: apply } = createParticipant('b');
   const hold = { order: 'hold', from: 'a', commands } as const;
-  expect(give({ ...hold, transaction: 70, floor: 70 })).toEqual({ verdict: 'held' });
-  expect(give({ ...hold, transaction: 3, floor: 3, life: 1 })).toEqual({ verdict: 'held' });
-  expect(give({ ...hold, transaction: 71, floor: 71 })).toEqual({ verdict: 'over' });
+  expect(apply({ ...hold, transaction: 70, floor: 70 })).toEqual({ verdict: 'held' });
+  expect(apply({ ...hold, transaction: 3, floor: 3, life: 1 })).toEqual({ verdict: 'held' });
+  expect(apply({ ...hold, transaction: 71, floor: 71 })).toEqual({ verdict: 'over' });
 });

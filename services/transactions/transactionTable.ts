@@ -8,18 +8,18 @@
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { Numbered } from '../../actors/pending/numbered.js';
-import { HeldShards, type PartRunner, type ShardHold } from './heldShards.js';
+import { LockTable, type ParticipantHost, type ShardLock } from './heldShards.js';
 import type {
-  Answer,
-  Answers,
-  OpenTransaction,
-  Refusal,
-  TransactionOrder,
+  AbortReason,
+  CommandResult,
+  ResultsByGroup,
+  TransactionCommand,
+  TransactionRecord,
   TransactionVerdict,
 } from './transactionOrder.js';
 
-type OrderOf<C, R, T extends TransactionOrder<C, R>['order']> = Extract<
-  TransactionOrder<C, R>,
+type CommandOf<C, R, T extends TransactionCommand<C, R>['order']> = Extract<
+  TransactionCommand<C, R>,
   { order: T }
 >;
 
@@ -27,243 +27,253 @@ type OrderOf<C, R, T extends TransactionOrder<C, R>['order']> = Extract<
  * A transaction at a middle or last participant: prepared (`held`), committed (`done`) or aborted
  * (`undone`).
  */
-type Known<C, R> =
+type ParticipantRecord<C, R> =
   | { readonly state: 'held'; readonly commands: readonly C[]; readonly at: number }
   | {
       readonly state: 'done' | 'undone';
-      readonly answers?: readonly Answer<R>[] | undefined;
-      readonly why?: Refusal<R> | undefined;
+      readonly answers?: readonly CommandResult<R>[] | undefined;
+      readonly why?: AbortReason<R> | undefined;
     };
 
 /** The transactions that this group takes part in and that share one first participant. */
-interface Source<C, R> {
+interface OriginState<C, R> {
   /** That group's incarnation. A later incarnation may be a new group with the same name. */
   readonly life: number;
   /** Low watermark: transactions with lower ids have finished. */
   floor: number;
-  known: Map<number, Known<C, R>>;
+  known: Map<number, ParticipantRecord<C, R>>;
 }
 
 /** The outcome of a transaction that a recovery coordinator finished. */
-interface Closed<R> {
+interface RecoveredOutcome<R> {
   readonly transaction: number;
   readonly isDone: boolean;
-  readonly answers: Answers<R>;
+  readonly answers: ResultsByGroup<R>;
 }
 
 /** The participant's state in snapshots. */
 export interface PackedTransactions<C, R> {
-  readonly open: readonly OpenTransaction<C>[];
+  readonly open: readonly TransactionRecord<C>[];
   readonly next: number;
   readonly sources: readonly {
     readonly group: string;
     readonly life: number;
     readonly floor: number;
-    readonly known: readonly (readonly [transaction: number, Known<C, R>])[];
+    readonly known: readonly (readonly [transaction: number, ParticipantRecord<C, R>])[];
   }[];
-  readonly closed: readonly Closed<R>[];
+  readonly closed: readonly RecoveredOutcome<R>[];
 }
 
 /** How many outcomes of recovered transactions are kept for their original coordinators. */
-const closedMax = 64;
+const recoveredOutcomesMax = 64;
 
-export class TransactionTable<C, R> {
-  readonly #runner: PartRunner<C, R>;
-  readonly #open = new Numbered<OpenTransaction<C>>();
-  readonly #sources = new Map<string, Source<C, R>>();
-  readonly #held: HeldShards<C, R>;
+export class Participant<C, R> {
+  readonly #host: ParticipantHost<C, R>;
+  readonly #open = new Numbered<TransactionRecord<C>>();
+  readonly #origins = new Map<string, OriginState<C, R>>();
+  readonly #locks: LockTable<C, R>;
   /** The low watermark while no transaction is open. */
-  #next = 0;
-  #closed: readonly Closed<R>[] = [];
+  #nextId = 0;
+  #recoveredOutcomes: readonly RecoveredOutcome<R>[] = [];
 
-  constructor(runner: PartRunner<C, R>, packed?: PackedTransactions<C, R>) {
-    this.#runner = runner;
-    this.#held = new HeldShards(runner);
+  constructor(host: ParticipantHost<C, R>, packed?: PackedTransactions<C, R>) {
+    this.#host = host;
+    this.#locks = new LockTable(host);
     if (packed === undefined) return;
-    this.#next = packed.next;
-    this.#closed = packed.closed;
+    this.#nextId = packed.next;
+    this.#recoveredOutcomes = packed.closed;
     for (const open of packed.open) {
       this.#open.set(open.transaction, open);
       const { transaction, at = 0, parts } = open;
-      this.#held.hold(parts[0]!.commands, { from: runner.group, transaction, at });
+      this.#locks.lock(parts[0]!.commands, { from: host.group, transaction, at });
     }
     for (const { group: from, life, floor, known } of packed.sources) {
-      this.#sources.set(from, { life, floor, known: new Map(known) });
-      for (const [transaction, one] of known) {
-        if (one.state !== 'held') continue;
-        this.#held.hold(one.commands, { from, transaction, at: one.at });
+      this.#origins.set(from, { life, floor, known: new Map(known) });
+      for (const [transaction, record] of known) {
+        if (record.state !== 'held') continue;
+        this.#locks.lock(record.commands, { from, transaction, at: record.at });
       }
     }
   }
 
   /** Returns the state for a snapshot, or undefined if there has never been a transaction. */
   pack(): PackedTransactions<C, R> | undefined {
-    if (this.#next === 0 && this.#sources.size === 0) return undefined;
-    const sources = [...this.#sources].map(([group, { life, floor, known }]) => ({
+    if (this.#nextId === 0 && this.#origins.size === 0) return undefined;
+    const sources = [...this.#origins].map(([group, { life, floor, known }]) => ({
       group,
       life,
       floor,
       known: [...known],
     }));
-    return { open: this.open, next: this.#next, sources, closed: this.#closed };
+    return { open: this.open, next: this.#nextId, sources, closed: this.#recoveredOutcomes };
   }
 
   /** The unfinished transactions whose first participant is this group, oldest first. */
-  get open(): readonly OpenTransaction<C>[] {
+  get open(): readonly TransactionRecord<C>[] {
     return this.#open.all();
   }
 
   /** Every transaction that this group began with a lower id has finished. */
-  get floor(): number {
-    return this.#open.all()[0]?.transaction ?? this.#next;
+  get lowWatermark(): number {
+    return this.#open.all()[0]?.transaction ?? this.#nextId;
   }
 
   /** The locks, by shard. */
-  get held(): ReadonlyMap<number, ShardHold> {
-    return this.#held.all;
+  get locks(): ReadonlyMap<number, ShardLock> {
+    return this.#locks.all;
   }
 
   /** Applies a protocol command from the log. */
-  carryOut(order: TransactionOrder<C, R>, entry: AppliedEntry): TransactionVerdict<R> {
-    if (order.order === 'run') return this.#runAll(order, entry);
-    if (order.order === 'begin') return this.#begin(order, entry);
-    if (order.order === 'close') return this.#close(order, entry);
-    const source = this.#sourceOf(order);
-    if (source === undefined || order.transaction < source.floor) return { verdict: 'over' };
-    if (order.order === 'hold') return this.#holdFor(order, source, entry);
-    return order.order === 'decide'
-      ? this.#decide(order, source, entry)
-      : this.#end(order, source, entry);
+  apply(command: TransactionCommand<C, R>, entry: AppliedEntry): TransactionVerdict<R> {
+    if (command.order === 'run') return this.#commitOnePhase(command, entry);
+    if (command.order === 'begin') return this.#prepareFirst(command, entry);
+    if (command.order === 'close') return this.#resolveFirst(command, entry);
+    const origin = this.#originOf(command);
+    if (origin === undefined || command.transaction < origin.floor) return { verdict: 'over' };
+    if (command.order === 'hold') return this.#prepareMiddle(command, origin, entry);
+    return command.order === 'decide'
+      ? this.#decide(command, origin, entry)
+      : this.#resolveMiddle(command, origin, entry);
   }
 
-  #runAll({ commands }: OrderOf<C, R, 'run'>, entry: AppliedEntry): TransactionVerdict<R> {
-    const objection = this.#held.objectionTo(commands);
-    if (objection !== undefined) return objection;
-    return { verdict: 'decided', isDone: true, answers: this.#held.run(commands, entry) };
+  #commitOnePhase(
+    { commands }: CommandOf<C, R, 'run'>,
+    entry: AppliedEntry,
+  ): TransactionVerdict<R> {
+    const failure = this.#locks.validate(commands);
+    if (failure !== undefined) return failure;
+    return { verdict: 'decided', isDone: true, answers: this.#locks.run(commands, entry) };
   }
 
   /**
    * Releases the locks of transactions whose first participant is permanently lost. Parts that have
    * not been committed here are discarded, whatever the decision was.
    */
-  giveUp(isLost: (group: string) => boolean): void {
-    for (const [group, source] of this.#sources) {
-      if (isLost(group)) this.#forget(source, Number.POSITIVE_INFINITY);
+  abandonLostGroups(isLost: (group: string) => boolean): void {
+    for (const [group, origin] of this.#origins) {
+      if (isLost(group)) this.#forgetBelow(origin, Number.POSITIVE_INFINITY);
     }
   }
 
-  #begin({ parts }: OrderOf<C, R, 'begin'>, { index, at }: AppliedEntry): TransactionVerdict<R> {
+  #prepareFirst(
+    { parts }: CommandOf<C, R, 'begin'>,
+    { index, at }: AppliedEntry,
+  ): TransactionVerdict<R> {
     const isInOrder = parts.every(({ group }, i) => i === 0 || parts[i - 1]!.group < group);
-    const [own] = parts;
-    if (own?.group !== this.#runner.group || parts.length < 2 || !isInOrder) {
-      return { verdict: 'malformed', reason: `group ${this.#runner.group} is not the first` };
+    const [ownPart] = parts;
+    if (ownPart?.group !== this.#host.group || parts.length < 2 || !isInOrder) {
+      return { verdict: 'malformed', reason: `group ${this.#host.group} is not the first` };
     }
-    const objection = this.#held.objectionTo(own.commands);
-    if (objection !== undefined) return objection;
-    const life = this.#runner.life();
+    const failure = this.#locks.validate(ownPart.commands);
+    if (failure !== undefined) return failure;
+    const life = this.#host.incarnation();
     this.#open.set(index, { transaction: index, life, at, parts });
-    this.#next = index + 1;
-    this.#held.hold(own.commands, { from: own.group, transaction: index, at });
-    return { verdict: 'begun', transaction: index, life, floor: this.floor };
+    this.#nextId = index + 1;
+    this.#locks.lock(ownPart.commands, { from: ownPart.group, transaction: index, at });
+    return { verdict: 'begun', transaction: index, life, floor: this.lowWatermark };
   }
 
-  #holdFor(
-    { from, transaction, commands }: OrderOf<C, R, 'hold'>,
-    { known }: Source<C, R>,
+  #prepareMiddle(
+    { from, transaction, commands }: CommandOf<C, R, 'hold'>,
+    { known }: OriginState<C, R>,
     { at }: AppliedEntry,
   ): TransactionVerdict<R> {
     // A duplicate prepare. If a decision exists, the last participant will report it.
     if (known.has(transaction)) return { verdict: 'held' };
-    const objection = this.#held.objectionTo(commands);
-    if (objection !== undefined) return objection;
+    const failure = this.#locks.validate(commands);
+    if (failure !== undefined) return failure;
     known.set(transaction, { state: 'held', commands, at });
-    this.#held.hold(commands, { from, transaction, at });
+    this.#locks.lock(commands, { from, transaction, at });
     return { verdict: 'held' };
   }
 
   #decide(
-    { transaction, commands, isReady }: OrderOf<C, R, 'decide'>,
-    { known }: Source<C, R>,
+    { transaction, commands, isReady }: CommandOf<C, R, 'decide'>,
+    { known }: OriginState<C, R>,
     entry: AppliedEntry,
   ): TransactionVerdict<R> {
-    const before = known.get(transaction);
-    if (before !== undefined && before.state !== 'held') return decided(before);
-    const objection = isReady ? this.#held.objectionTo(commands) : undefined;
-    if (objection?.verdict === 'busy') return objection;
-    const now: Known<C, R> =
-      isReady && objection === undefined
-        ? { state: 'done', answers: this.#held.run(commands, entry) }
-        : { state: 'undone', why: objection?.verdict === 'refused' ? objection.why : undefined };
-    known.set(transaction, now);
-    return decided(now);
+    const existing = known.get(transaction);
+    if (existing !== undefined && existing.state !== 'held') return decisionResult(existing);
+    const failure = isReady ? this.#locks.validate(commands) : undefined;
+    if (failure?.verdict === 'busy') return failure;
+    const decision: ParticipantRecord<C, R> =
+      isReady && failure === undefined
+        ? { state: 'done', answers: this.#locks.run(commands, entry) }
+        : { state: 'undone', why: failure?.verdict === 'refused' ? failure.why : undefined };
+    known.set(transaction, decision);
+    return decisionResult(decision);
   }
 
-  #end(
-    { transaction, isDone }: OrderOf<C, R, 'end'>,
-    { known }: Source<C, R>,
+  #resolveMiddle(
+    { transaction, isDone }: CommandOf<C, R, 'end'>,
+    { known }: OriginState<C, R>,
     entry: AppliedEntry,
   ): TransactionVerdict<R> {
-    const before = known.get(transaction);
-    if (before !== undefined && before.state !== 'held') {
-      return { verdict: 'ended', answers: before.answers };
+    const existing = known.get(transaction);
+    if (existing !== undefined && existing.state !== 'held') {
+      return { verdict: 'ended', answers: existing.answers };
     }
     const answers =
-      before === undefined ? undefined : this.#held.free(before.commands, isDone, entry);
+      existing === undefined ? undefined : this.#locks.resolve(existing.commands, isDone, entry);
     // Record the outcome even if never prepared here, so that a late prepare takes no locks.
     known.set(transaction, { state: isDone ? 'done' : 'undone', answers });
     return { verdict: 'ended', answers };
   }
 
-  #close(
-    { transaction, isDone, answers }: OrderOf<C, R, 'close'>,
+  #resolveFirst(
+    { transaction, isDone, answers }: CommandOf<C, R, 'close'>,
     entry: AppliedEntry,
   ): TransactionVerdict<R> {
     const open = this.#open.take(transaction);
     if (open === undefined) {
-      const known = this.#closed.find((one) => one.transaction === transaction);
-      return { verdict: 'closed', isDone: known?.isDone, answers: known?.answers };
+      const outcome = this.#recoveredOutcomes.find((record) => record.transaction === transaction);
+      return { verdict: 'closed', isDone: outcome?.isDone, answers: outcome?.answers };
     }
     const { group, commands } = open.parts[0]!;
-    const own = this.#held.free(commands, isDone, entry);
-    const all = { ...answers, ...(own === undefined ? {} : { [group]: own }) };
+    const ownResults = this.#locks.resolve(commands, isDone, entry);
+    const allResults = { ...answers, ...(ownResults === undefined ? {} : { [group]: ownResults }) };
     if (answers !== undefined) {
-      const closed = { transaction, isDone, answers: all };
-      this.#closed = [...this.#closed, closed].slice(-closedMax);
+      const closed = { transaction, isDone, answers: allResults };
+      this.#recoveredOutcomes = [...this.#recoveredOutcomes, closed].slice(-recoveredOutcomesMax);
     }
-    return { verdict: 'closed', isDone, answers: all };
+    return { verdict: 'closed', isDone, answers: allResults };
   }
 
   /**
    * Returns the state kept for a first participant, after advancing its low watermark. Returns
    * undefined if the command comes from an earlier incarnation of that group.
    */
-  #sourceOf({ from, life = 0, floor }: OrderOf<C, R, 'hold' | 'decide' | 'end'>) {
-    const before = this.#sources.get(from);
-    if (before !== undefined && life < before.life) return undefined;
-    const isKnown = before?.life === life;
-    const source: Source<C, R> = isKnown ? before : { life, floor: 0, known: new Map() };
-    if (!isKnown) this.#forget(before, Number.POSITIVE_INFINITY);
-    this.#sources.set(from, source);
-    if (floor > source.floor) {
-      source.floor = floor;
-      this.#forget(source, floor);
+  #originOf({ from, life = 0, floor }: CommandOf<C, R, 'hold' | 'decide' | 'end'>) {
+    const existing = this.#origins.get(from);
+    if (existing !== undefined && life < existing.life) return undefined;
+    const isSameIncarnation = existing?.life === life;
+    const origin: OriginState<C, R> = isSameIncarnation
+      ? existing
+      : { life, floor: 0, known: new Map() };
+    if (!isSameIncarnation) this.#forgetBelow(existing, Number.POSITIVE_INFINITY);
+    this.#origins.set(from, origin);
+    if (floor > origin.floor) {
+      origin.floor = floor;
+      this.#forgetBelow(origin, floor);
     }
-    return source;
+    return origin;
   }
 
-  #forget(source: Source<C, R> | undefined, floor: number): void {
-    if (source === undefined) return;
+  #forgetBelow(origin: OriginState<C, R> | undefined, floor: number): void {
+    if (origin === undefined) return;
     // Build a new Map, because deleted entries would stay in memory.
-    const known = new Map<number, Known<C, R>>();
-    for (const [transaction, one] of source.known) {
-      if (transaction >= floor) known.set(transaction, one);
-      else if (one.state === 'held') this.#held.release(one.commands);
+    const remaining = new Map<number, ParticipantRecord<C, R>>();
+    for (const [transaction, record] of origin.known) {
+      if (transaction >= floor) remaining.set(transaction, record);
+      else if (record.state === 'held') this.#locks.unlock(record.commands);
     }
-    source.known = known;
+    origin.known = remaining;
   }
 }
 
-function decided<C, R>(known: Exclude<Known<C, R>, { state: 'held' }>): TransactionVerdict<R> {
-  const { state, answers, why } = known;
+function decisionResult<C, R>(
+  record: Exclude<ParticipantRecord<C, R>, { state: 'held' }>,
+): TransactionVerdict<R> {
+  const { state, answers, why } = record;
   return { verdict: 'decided', isDone: state === 'done', answers, why };
 }

@@ -22,14 +22,14 @@ type Check = (value: unknown) => boolean;
 export function flawOf(event: unknown): string | undefined {
   const { type } = (event ?? {}) as { readonly type?: string };
   if (typeof type !== 'string' || !Object.hasOwn(fields, type)) {
-    const known = 'join, leave, move, locate and lose';
-    return `${JSON.stringify(type)} is not a plan event: expected one of ${known}`;
+    const eventTypes = 'join, leave, move, locate and lose';
+    return `${JSON.stringify(type)} is not a plan event: expected one of ${eventTypes}`;
   }
   const checks = Object.entries(fields[type as ShardsEvent['type']]);
-  const wrong = checks.find(
-    ([name, isRight]) => !isRight((event as Record<string, unknown>)[name]),
+  const invalidField = checks.find(
+    ([name, isValid]) => !isValid((event as Record<string, unknown>)[name]),
   );
-  return wrong === undefined ? undefined : `${type}: ${wrong[0]} is invalid`;
+  return invalidField === undefined ? undefined : `${type}: ${invalidField[0]} is invalid`;
 }
 
 function isName(value: unknown): boolean {
@@ -46,6 +46,7 @@ function isObject(value: unknown): boolean {
 
 function isGroups(value: unknown): boolean {
   return (
-    isObject(value) && Object.entries(value!).every(([name, all]) => isName(name) && isNames(all))
+    isObject(value) &&
+    Object.entries(value!).every(([name, addresses]) => isName(name) && isNames(addresses))
   );
 }

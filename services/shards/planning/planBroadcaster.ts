@@ -6,164 +6,175 @@
 import type { Office } from '../../../actors/applying/office.js';
 import type { Cancel } from '../../../actors/time/clock.js';
 import type { ShardsEvent } from '../nextConfiguration.js';
-import type { PlanTalk } from '../planExchange.js';
+import type { PlanExchange } from '../planExchange.js';
 import type { ShardCodec } from '../shardCodec.js';
 import type { ShardConfiguration } from '../shardConfiguration.js';
 import type { ShardStatus } from '../shardStatus.js';
 
-export interface PlanTellerOptions<C> {
+export interface PlanBroadcasterOptions<C> {
   readonly office: Office<C>;
   /** The name of this group. */
   readonly group: string;
   readonly codec: ShardCodec<C, unknown>;
-  readonly talk: Pick<PlanTalk<C>, 'tell'>;
+  readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
   /** Returns this group's status. */
   readonly status: () => ShardStatus;
   /** Called when every group has received the plan or failed to respond. */
-  readonly told: () => void;
+  readonly onBroadcast: () => void;
 }
 
 /** Exponential backoff for resending the plan to an unresponsive group, in ms. */
-const restMinMs = 200;
-const restMaxMs = 5_000;
+const backoffMinMs = 200;
+const backoffMaxMs = 5_000;
 
 /** How long an unresponsive group may delay rebalancing, in ms. */
-const patienceMs = 1_000;
+const broadcastTimeoutMs = 1_000;
 
 /**
  * Poll interval during a drain or recovery, in ms. It grows by half each round up to the maximum,
  * because each poll is an entry in every group's log.
  */
-const lookMinMs = 400;
-const lookMaxMs = 10_000;
+const pollMinMs = 400;
+const pollMaxMs = 10_000;
 
-export class PlanTeller<C> {
-  readonly #options: PlanTellerOptions<C>;
+export class PlanBroadcaster<C> {
+  readonly #options: PlanBroadcasterOptions<C>;
   #plan: ShardConfiguration | undefined;
   /** Each group's latest response to the current plan. Undefined if it did not respond. */
-  readonly #heard = new Map<string, ShardStatus | undefined>();
-  readonly #cancels = new Set<Cancel>();
-  #isPatient = true;
-  #isLooking = false;
-  #lookMs = lookMinMs;
+  readonly #responses = new Map<string, ShardStatus | undefined>();
+  readonly #timers = new Set<Cancel>();
+  #isAwaitingResponses = true;
+  #isPollScheduled = false;
+  #pollMs = pollMinMs;
   #isStopped = false;
 
-  constructor(options: PlanTellerOptions<C>) {
+  constructor(options: PlanBroadcasterOptions<C>) {
     this.#options = options;
-    this.look();
+    this.reconcile();
   }
 
   /**
    * Whether moves may start: every group has received the plan or failed to respond. If this group
    * is then lost, the others know all groups that may own shards.
    */
-  get hasToldAll(): boolean {
-    return !this.#isPatient || this.#others().every((group) => this.#heard.has(group));
+  get isBroadcastComplete(): boolean {
+    return (
+      !this.#isAwaitingResponses ||
+      this.#otherMembers().every((group) => this.#responses.has(group))
+    );
   }
 
   /** Broadcasts the plan if it has changed. Call after applying a control command or a snapshot. */
-  look(): void {
+  reconcile(): void {
     const { plan } = this.#options.status();
     if (plan === this.#plan) return;
-    this.#stopAll();
+    this.#cancelTimers();
     const { group } = this.#options;
     this.#plan = plan.planner === group || plan.passedOnBy === group ? plan : undefined;
-    this.#heard.clear();
-    this.#lookMs = lookMinMs;
-    this.#isPatient = this.#plan !== undefined;
+    this.#responses.clear();
+    this.#pollMs = pollMinMs;
+    this.#isAwaitingResponses = this.#plan !== undefined;
     if (this.#plan === undefined) return;
-    for (const group of this.#everybody()) this.#tell(group, restMinMs);
+    for (const group of this.#recipients()) this.#sendPlan(group, backoffMinMs);
     // There may be no other group to wait for.
-    this.#later(0, () => this.#conclude());
-    this.#later(patienceMs, () => {
-      this.#isPatient = false;
-      this.#options.told();
+    this.#schedule(0, () => this.#evaluateReports());
+    this.#schedule(broadcastTimeoutMs, () => {
+      this.#isAwaitingResponses = false;
+      this.#options.onBroadcast();
     });
   }
 
   /** Stops broadcasting, when this server steps down. */
-  leave(): void {
+  stop(): void {
     this.#isStopped = true;
-    this.#stopAll();
+    this.#cancelTimers();
   }
 
-  #stopAll(): void {
-    for (const cancel of this.#cancels) cancel();
-    this.#cancels.clear();
-    this.#isLooking = false;
+  #cancelTimers(): void {
+    for (const cancel of this.#timers) cancel();
+    this.#timers.clear();
+    this.#isPollScheduled = false;
   }
 
   /** All other groups that may own shards. */
-  #others(): readonly string[] {
+  #otherMembers(): readonly string[] {
     const { groups = {}, leaving = {} } = this.#plan ?? {};
     const names = [...Object.keys(groups), ...Object.keys(leaving)];
     return names.filter((name) => name !== this.#options.group);
   }
 
   /** Includes lost groups, so that one that returns learns that it was declared lost. */
-  #everybody(): readonly string[] {
-    return [...this.#others(), ...Object.keys(this.#plan?.lost ?? {})];
+  #recipients(): readonly string[] {
+    return [...this.#otherMembers(), ...Object.keys(this.#plan?.lost ?? {})];
   }
 
-  #tell(group: string, restMs: number): void {
+  #sendPlan(group: string, backoffMs: number): void {
     const plan = this.#plan;
-    this.#options.talk.tell(group, (status) => {
+    this.#options.exchange.sendPlan(group, (status) => {
       if (this.#isStopped || this.#plan !== plan) return;
-      const isNews = status !== undefined || !this.#heard.has(group);
-      if (isNews) this.#heard.set(group, status);
+      const isNewResponse = status !== undefined || !this.#responses.has(group);
+      if (isNewResponse) this.#responses.set(group, status);
       if (status === undefined) {
-        this.#later(restMs, () => this.#tell(group, Math.min(2 * restMs, restMaxMs)));
+        this.#schedule(backoffMs, () =>
+          this.#sendPlan(group, Math.min(2 * backoffMs, backoffMaxMs)),
+        );
       }
-      if (!isNews) return;
-      this.#conclude();
-      if (this.hasToldAll) this.#options.told();
+      if (!isNewResponse) return;
+      this.#evaluateReports();
+      if (this.isBroadcastComplete) this.#options.onBroadcast();
     });
   }
 
-  #later(ms: number, run: () => void): void {
+  #schedule(ms: number, run: () => void): void {
     const cancel = this.#options.office.clock.schedule(ms, () => {
-      this.#cancels.delete(cancel);
+      this.#timers.delete(cancel);
       run();
     });
-    this.#cancels.add(cancel);
+    this.#timers.add(cancel);
   }
 
   /** Once all groups have reported, proposes the end of a recovery or drain, and polls again. */
-  #conclude(): void {
+  #evaluateReports(): void {
     const { office, codec, group, status } = this.#options;
     const { planner, seeking, leaving = {} } = this.#plan!;
-    const isSearch = seeking !== undefined || Object.keys(leaving).length > 0;
-    if (planner !== group || !isSearch || this.#isLooking) return;
-    const said = this.#others().map((name) => [name, this.#heard.get(name)] as const);
-    if (said.some(([, one]) => one === undefined)) return;
-    const all = new Map([[group, status()], ...(said as (readonly [string, ShardStatus])[])]);
-    const event = seeking === undefined ? emptiedIn(all, leaving) : foundIn(all, seeking);
+    const needsReports = seeking !== undefined || Object.keys(leaving).length > 0;
+    if (planner !== group || !needsReports || this.#isPollScheduled) return;
+    const reports = this.#otherMembers().map((name) => [name, this.#responses.get(name)] as const);
+    if (reports.some(([, report]) => report === undefined)) return;
+    const statuses = new Map([
+      [group, status()],
+      ...(reports as (readonly [string, ShardStatus])[]),
+    ]);
+    const event =
+      seeking === undefined ? drainedEvent(statuses, leaving) : recoveryEvent(statuses, seeking);
     if (event !== undefined) office.propose(codec.order({ order: 'plan', event }));
-    this.#isLooking = true;
-    this.#later(this.#lookMs, () => {
-      this.#lookMs = Math.min(1.5 * this.#lookMs, lookMaxMs);
-      this.#isLooking = false;
-      for (const [name] of said) this.#heard.delete(name);
-      for (const [name] of said) this.#tell(name, restMinMs);
-      this.#conclude();
+    this.#isPollScheduled = true;
+    this.#schedule(this.#pollMs, () => {
+      this.#pollMs = Math.min(1.5 * this.#pollMs, pollMaxMs);
+      this.#isPollScheduled = false;
+      for (const [name] of reports) this.#responses.delete(name);
+      for (const [name] of reports) this.#sendPlan(name, backoffMinMs);
+      this.#evaluateReports();
     });
   }
 }
 
-function foundIn(all: ReadonlyMap<string, ShardStatus>, seeking: number): ShardsEvent {
-  const has = [...all].map(([name, { owned, open }]) => [name, { owned, open }]);
+function recoveryEvent(statuses: ReadonlyMap<string, ShardStatus>, seeking: number): ShardsEvent {
+  const has = [...statuses].map(([name, { owned, open }]) => [name, { owned, open }]);
   return { type: 'found', seeking, has: Object.fromEntries(has) };
 }
 
 /** Returns an `emptied` event for the leaving groups that have no shards and none in flight. */
-function emptiedIn(
-  all: ReadonlyMap<string, ShardStatus>,
+function drainedEvent(
+  statuses: ReadonlyMap<string, ShardStatus>,
   leaving: ShardConfiguration['groups'],
 ): ShardsEvent | undefined {
-  const awaited = new Set([...all.values()].flatMap(({ open }) => open.map(({ to }) => to)));
+  const destinations = new Set(
+    [...statuses.values()].flatMap(({ open }) => open.map(({ to }) => to)),
+  );
   const groups = Object.keys(leaving).filter((name) => {
-    const { owned = [], open = [] } = all.get(name) ?? {};
-    return owned.length + open.length === 0 && !awaited.has(name);
+    const { owned = [], open = [] } = statuses.get(name) ?? {};
+    return owned.length + open.length === 0 && !destinations.has(name);
   });
   return groups.length === 0 ? undefined : { type: 'emptied', groups };
 }

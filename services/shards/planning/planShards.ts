@@ -20,8 +20,8 @@ export async function planShards<C>(
   event: ShardsEvent,
   { codec = jsonShardCodec as ShardCodec<C, unknown> }: PlanShardsOptions<C> = {},
 ): Promise<ShardConfiguration> {
-  const answer = await planner.execute(codec.order({ order: 'plan', event }));
-  const planned = codec.readAnswer(answer) as ShardVerdict | undefined;
+  const result = await planner.execute(codec.order({ order: 'plan', event }));
+  const planned = codec.readAnswer(result) as ShardVerdict | undefined;
   if (planned?.verdict === 'planned') return planned.configuration;
   throw new Error(planned?.verdict === 'notPlanned' ? planned.reason : 'this group is not sharded');
 }

@@ -8,12 +8,11 @@ let index = 0;
 
 function group(name: string, isFirst = false) {
   const shards = new GroupShards(holder, { group: name, isFirst, shardCount: 16 });
-  const carryOut = (order: object) =>
-    shards.carryOut(order as never, { index: ++index, at: index }) as any;
-  const plan = (event: unknown) => carryOut({ order: 'plan', event });
-  const follow = (configuration: ShardConfiguration) =>
-    carryOut({ order: 'follow', configuration });
-  return { shards, carryOut, plan, follow };
+  const apply = (order: object) =>
+    shards.apply(order as never, { index: ++index, at: index }) as any;
+  const plan = (event: unknown) => apply({ order: 'plan', event });
+  const follow = (configuration: ShardConfiguration) => apply({ order: 'follow', configuration });
+  return { shards, carryOut: apply, plan, follow };
 }
 
 const joined = { type: 'join', groups: { main: ['a:1'], 'main/2': ['b:1'], 'main/3': ['c:1'] } };
@@ -45,10 +44,10 @@ describe('the shard plan', () => {
     const main = group('main', true);
     main.plan(joined);
     const { status } = main.shards;
-    const answer = main.plan(event);
-    expect(answer.verdict).toBe('notPlanned');
-    expect(answer.reason).toContain(reason);
-    expect(answer.reason).not.toContain('\n');
+    const result = main.plan(event);
+    expect(result.verdict).toBe('notPlanned');
+    expect(result.reason).toContain(reason);
+    expect(result.reason).not.toContain('\n');
     expect(main.shards.status).toBe(status);
   });
 
@@ -56,16 +55,21 @@ describe('the shard plan', () => {
     const [main, second, third] = [group('main', true), group('main/2'), group('main/3')];
     expect(second.plan(joined).reason).toBe('this group is not the planner and knows no plan');
     const { configuration } = main.plan(joined);
-    for (const one of [second, third]) one.follow(configuration);
+    for (const follower of [second, third]) follower.follow(configuration);
     const move = { type: 'move', first: 0, last: 0, group: 'main/2' };
     expect(second.plan(move)).toMatchObject({ verdict: 'notPlanned', planner: 'main' });
     const lose = { type: 'lose', groups: ['main'] };
     expect(third.plan(lose)).toMatchObject({ verdict: 'notPlanned', planner: 'main/2' });
-    const taken = second.plan(lose).configuration;
-    expect(taken).toMatchObject({ number: 2, planner: 'main/2', takeovers: [1], seeking: 2 });
-    expect(main.follow(taken).status.plan).toEqual(taken);
+    const afterTakeover = second.plan(lose).configuration;
+    expect(afterTakeover).toMatchObject({
+      number: 2,
+      planner: 'main/2',
+      takeovers: [1],
+      seeking: 2,
+    });
+    expect(main.follow(afterTakeover).status.plan).toEqual(afterTakeover);
     expect(main.plan(move)).toMatchObject({ verdict: 'notPlanned', planner: 'main/2' });
-    expect(main.shards.table.objectionTo(0)).toMatchObject({ why: 'moved' });
+    expect(main.shards.table.redirectFor(0)).toMatchObject({ why: 'moved' });
   });
 
   it('is accepted from a new planner only once that has merged the plans it missed', () => {
@@ -74,11 +78,11 @@ describe('the shard plan', () => {
     second.follow(known);
     const { configuration: later } = main.plan({ type: 'join', groups: { 'main/4': ['d:1'] } });
     third.follow(later);
-    const taken = second.plan({ type: 'lose', groups: ['main'] }).configuration;
-    expect(third.follow(taken).status.plan).toEqual(later);
-    const learnt = second.plan({ type: 'learn', configuration: later }).configuration;
-    expect(Object.keys(learnt.groups)).toEqual(['main/2', 'main/3', 'main/4']);
-    expect(third.follow(learnt).status.plan).toEqual(learnt);
+    const afterTakeover = second.plan({ type: 'lose', groups: ['main'] }).configuration;
+    expect(third.follow(afterTakeover).status.plan).toEqual(later);
+    const merged = second.plan({ type: 'learn', configuration: later }).configuration;
+    expect(Object.keys(merged.groups)).toEqual(['main/2', 'main/3', 'main/4']);
+    expect(third.follow(merged).status.plan).toEqual(merged);
   });
 
   it('gives a rejoining group a new incarnation, since its log may restart', () => {

@@ -30,19 +30,20 @@ export class ShardPlanner {
 
   /** Applies an event to the plan, if this group is the planner. `known` is its newest plan. */
   plan(event: ShardsEvent, known: ShardConfiguration, at: number): ShardVerdict {
-    const flaw = flawOf(event);
-    if (flaw !== undefined) return refused(flaw);
+    const validationError = flawOf(event);
+    if (validationError !== undefined) return rejected(validationError);
     const { group } = this.#options;
-    const before = known.number === 0 ? this.#first(event) : known;
+    const before = known.number === 0 ? this.#initialConfiguration(event) : known;
     const planner = before?.planner;
-    if (planner === undefined) return refused('this group is not the planner and knows no plan');
+    if (planner === undefined) return rejected('this group is not the planner and knows no plan');
     const successor = successorOf(planner, event, known);
     if (planner === group && successor !== undefined) {
-      return refused(`group ${group} cannot declare itself lost`);
+      return rejected(`group ${group} cannot declare itself lost`);
     }
-    const next = successor ?? planner;
-    if (next !== group) return refused(`group ${next} has the plan: ask there`, next);
-    return this.#step(successor === undefined ? before! : takenOver(known, group), event, at);
+    const nextPlanner = successor ?? planner;
+    if (nextPlanner !== group)
+      return rejected(`group ${nextPlanner} has the plan: ask there`, nextPlanner);
+    return this.#step(successor === undefined ? before! : withNewPlanner(known, group), event, at);
   }
 
   #step(before: ShardConfiguration, event: ShardsEvent, at: number): ShardVerdict {
@@ -54,28 +55,31 @@ export class ShardPlanner {
       traps: false,
     });
     try {
-      const stepped = this.#hosted.step(stateOf(before), othersIn(event, before), { at, seed: 0 });
-      if (stepped === undefined) return refused(`${event.type}: not allowed in the current state`);
+      const stepped = this.#hosted.step(stateOf(before), withoutFirstGroup(event, before), {
+        at,
+        seed: 0,
+      });
+      if (stepped === undefined) return rejected(`${event.type}: not allowed in the current state`);
       const { latest } = stepped.state.context as unknown as ShardsContext;
       return { verdict: 'planned', configuration: latest };
     } catch (error) {
-      return refused((error as Error).message);
+      return rejected((error as Error).message);
     }
   }
 
   /**
    * The implicit first configuration: the first group owns all shards. A join may add addresses.
    */
-  #first(event: ShardsEvent): ShardConfiguration | undefined {
+  #initialConfiguration(event: ShardsEvent): ShardConfiguration | undefined {
     const { group, isFirst, shardCount } = this.#options;
     if (!isFirst) return undefined;
-    const own = (event.type === 'join' ? event.groups[group] : undefined) ?? [];
+    const ownAddresses = (event.type === 'join' ? event.groups[group] : undefined) ?? [];
     const ranges = [{ first: 0, last: shardCount - 1, group }];
-    return { ...unplanned, groups: { [group]: own }, ranges, planner: group };
+    return { ...unplanned, groups: { [group]: ownAddresses }, ranges, planner: group };
   }
 }
 
-function refused(reason: string, planner?: string): ShardVerdict {
+function rejected(reason: string, planner?: string): ShardVerdict {
   return { verdict: 'notPlanned', reason, ...(planner === undefined ? {} : { planner }) };
 }
 
@@ -87,13 +91,16 @@ function stateOf(latest: ShardConfiguration): PackedState {
 }
 
 /** Removes the first group from the first join event, because it is already a member. */
-function othersIn(event: ShardsEvent, { number, planner }: ShardConfiguration): ShardsEvent {
+function withoutFirstGroup(
+  event: ShardsEvent,
+  { number, planner }: ShardConfiguration,
+): ShardsEvent {
   if (event.type !== 'join' || number > 0) return event;
   const { [planner!]: _, ...groups } = event.groups;
   return { ...event, groups };
 }
 
-function takenOver(known: ShardConfiguration, planner: string): ShardConfiguration {
+function withNewPlanner(known: ShardConfiguration, planner: string): ShardConfiguration {
   return { ...known, planner, takeovers: [...(known.takeovers ?? []), known.number] };
 }
 

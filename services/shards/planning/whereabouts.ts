@@ -2,11 +2,11 @@
 import { isMember, type ShardConfiguration } from '../shardConfiguration.js';
 import { joined, type ShardRange, within, without } from '../shardRanges.js';
 
-export interface Known {
+export interface RedirectContext {
   /** The previous hints. */
-  readonly gone: readonly ShardRange[];
+  readonly previousHints: readonly ShardRange[];
   /** The previous plan. `plan` is the new one. */
-  readonly before: ShardConfiguration;
+  readonly previousPlan: ShardConfiguration;
   readonly plan: ShardConfiguration;
   /** The group that issues the redirects. */
   readonly group: string;
@@ -18,24 +18,27 @@ export interface Known {
  * redirect further. Incoming shards of unknown origin point to the planner, which has seen every
  * plan.
  */
-export function whereabouts(
+export function computeRedirectHints(
   shards: readonly ShardRange[],
-  { gone, before, plan, group }: Known,
+  { previousHints, previousPlan, plan, group }: RedirectContext,
 ): readonly ShardRange[] {
-  const isOther = (other: string) => other !== group && isMember(plan, other);
-  let known: ShardRange[] = shards.map((range) =>
-    isOther(range.group) ? range : { ...range, group: plan.planner ?? '' },
+  const isOtherMember = (other: string) => other !== group && isMember(plan, other);
+  let hints: ShardRange[] = shards.map((range) =>
+    isOtherMember(range.group) ? range : { ...range, group: plan.planner ?? '' },
   );
-  for (const older of [before.ranges, gone]) {
-    const reachable = older.filter((range) => isOther(range.group));
-    known = known.flatMap((range) => overlaid(range, reachable));
+  for (const older of [previousPlan.ranges, previousHints]) {
+    const reachable = older.filter((range) => isOtherMember(range.group));
+    hints = hints.flatMap((range) => overlayRanges(range, reachable));
   }
-  return joined(known.filter((range) => range.group !== '' && range.group !== group));
+  return joined(hints.filter((range) => range.group !== '' && range.group !== group));
 }
 
 /** Splits `range`, replacing its parts with the overlapping parts of `overrides`. */
-function overlaid(range: ShardRange, others: readonly ShardRange[]): readonly ShardRange[] {
-  const over = within(others, range);
-  const rest = over.reduce<readonly ShardRange[]>((left, one) => without(left, one), [range]);
-  return [...rest, ...over];
+function overlayRanges(range: ShardRange, overrides: readonly ShardRange[]): readonly ShardRange[] {
+  const overridden = within(overrides, range);
+  const rest = overridden.reduce<readonly ShardRange[]>(
+    (remaining, override) => without(remaining, override),
+    [range],
+  );
+  return [...rest, ...overridden];
 }
