@@ -1,6 +1,7 @@
 /** A small model checker, and a model of shard moves for it. */
+import type { ShardHolder } from './shardable.js';
 import type { TableOrder } from './shardOrder.js';
-import { type PackedShardTable, type ShardHolder, ShardTable } from './shardTable.js';
+import { type PackedShardTable, ShardTable } from './shardTable.js';
 
 export interface Model<World> {
   readonly start: World;

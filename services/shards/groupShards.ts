@@ -4,11 +4,11 @@
  */
 import { ShardPlanner, type ShardPlannerOptions } from './planning/shardPlanner.js';
 import type { ShardOrder, ShardOrderOf, ShardVerdict } from './shardOrder.js';
+import type { ShardHolder } from './shardable.js';
 import type { ShardStatus } from './shardStatus.js';
 import {
   initialShardTable,
   type PackedShardTable,
-  type ShardHolder,
   ShardTable,
 } from './shardTable.js';
 

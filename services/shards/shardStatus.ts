@@ -1,5 +1,6 @@
 /** The status that a group reports about its shards. */
 import type { ServerId } from '../../machines/entry.js';
+import type { LockHolder } from '../transactions/heldShards.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 import type { Shards } from './shardRanges.js';
 
@@ -10,18 +11,6 @@ export interface OpenMove extends Shards {
   /** When the move began, in log time (ms since 1970). */
   readonly at: number;
   readonly to: string;
-}
-
-/** A cross-group transaction that has locked shards in this group. */
-export interface LockHolder {
-  /** The first participant. Together with `transaction`, it identifies the transaction. */
-  readonly from: string;
-  readonly transaction: number;
-  readonly shards: readonly number[];
-  /** When the locks were taken, in log time (ms since 1970). */
-  readonly at: number;
-  /** All participants. Only the first participant knows them. */
-  readonly groups?: readonly string[] | undefined;
 }
 
 export interface ShardStatus {

@@ -29,14 +29,9 @@ import {
   without,
 } from './shardRanges.js';
 import type { OpenMove } from './shardStatus.js';
+import type { ShardHolder } from './shardable.js';
 
-/** The operations on shard data that a state machine provides for moves. */
-export interface ShardHolder {
-  /** Installs a chunk from another group's `give`, as part of the entry at `index`. */
-  take(chunk: Uint8Array, index: number): void;
-  /** Deletes all data of the shards. */
-  drop(shards: Shards): void;
-}
+export type { ShardHolder };
 
 /**
  * The shard table in snapshots. `gone` holds the redirect hints; `anew` is the number of the last

@@ -1,7 +1,6 @@
 /** The contract that a state machine implements so that its state can be sharded across groups. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Shards } from './shardRanges.js';
-import type { ShardHolder } from './shardTable.js';
 
 /** A redirect: the reason why this group cannot serve a command or query now. */
 export interface ShardObjection {
@@ -17,6 +16,14 @@ export interface ShardPiece {
   readonly piece: Uint8Array;
   /** An opaque cursor for the next chunk. Absent in the last chunk. */
   readonly next?: Uint8Array | undefined;
+}
+
+/** The operations on shard data that a state machine provides for moves. */
+export interface ShardHolder {
+  /** Installs a chunk from another group's `give`, as part of the entry at `index`. */
+  take(chunk: Uint8Array, index: number): void;
+  /** Deletes all data of the shards. */
+  drop(shards: Shards): void;
 }
 
 /**

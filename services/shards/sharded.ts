@@ -40,15 +40,15 @@ import type { AppliedEntry, Restoring, StateMachine } from '../../actors/applyin
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
 import type { ShardNeighbours } from './planExchange.js';
-import { type Shardable, ShardElsewhere, type ShardObjection } from './shardable.js';
+import { type Shardable, ShardElsewhere, type ShardHolder, type ShardObjection } from './shardable.js';
 import { ShardChanges, type ShardReading } from './shardChanges.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import { isGroupLost } from './shardConfiguration.js';
 import { ShardedRestoring, withTable } from './shardedSnapshot.js';
 import { ShardLeader } from './shardOffice.js';
+import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { Shards } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
-import type { ShardHolder } from './shardTable.js';
 
 export interface ShardedOptions<C, R> {
   /** The name by which the other groups know this group. */
@@ -186,10 +186,17 @@ class Sharded<C, R, Q, A> {
     }
     this.#machine.tick?.(entry.at);
     const result =
-      this.#transactions.objectionToMove(controlCommand, entry) ??
-      this.#shards.apply(controlCommand, entry);
+      this.#rejectLockedMove(controlCommand, entry) ?? this.#shards.apply(controlCommand, entry);
     this.#onMetadataChanged();
     return this.#codec.answer(result);
+  }
+
+  /** Rejects a move of shards whose transaction seems to be stuck. */
+  #rejectLockedMove(command: ShardOrder, { at }: AppliedEntry): ShardVerdict | undefined {
+    if (command.order !== 'begin') return undefined;
+    const shard = this.#transactions.findLongLockedShard(command, at);
+    if (shard === undefined) return undefined;
+    return { verdict: 'notBegun', reason: `shard ${shard} is locked by a transaction` };
   }
 
   /** Applies a command and marks its `shards` as changed. Undefined means no change tracking. */

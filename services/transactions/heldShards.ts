@@ -40,6 +40,18 @@ export interface ShardLock {
   readonly isRead?: boolean;
 }
 
+/** A cross-group transaction that has locked shards in this group. */
+export interface LockHolder {
+  /** The first participant. Together with `transaction`, it identifies the transaction. */
+  readonly from: string;
+  readonly transaction: number;
+  readonly shards: readonly number[];
+  /** When the locks were taken, in log time (ms since 1970). */
+  readonly at: number;
+  /** All participants. Only the first participant knows them. */
+  readonly groups?: readonly string[] | undefined;
+}
+
 export class LockTable<C, R> {
   readonly #host: ParticipantHost<C, R>;
   readonly #locks = new PassingMap<number, ShardLock>();

@@ -5,10 +5,8 @@
 import type { LeaveOffice, Office } from '../../actors/applying/office.js';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardObjection } from '../shards/shardable.js';
-import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
 import type { Shards } from '../shards/shardRanges.js';
-import type { LockHolder } from '../shards/shardStatus.js';
-import type { ShardLock } from './heldShards.js';
+import type { LockHolder, ShardLock } from './heldShards.js';
 import type { TransactionCodec } from './transactionCodec.js';
 import type { TransactionVerdict } from './transactionOrder.js';
 import { type GroupExecutor, RecoveryCoordinator } from './transactionSuccessor.js';
@@ -106,11 +104,9 @@ export class ShardTransactions<C, R> {
   }
 
   /** Returns a shard of the range that has been locked for {@link lockAgeMaxMs} or more, if any. */
-  objectionToMove(order: ShardOrder, { at }: AppliedEntry): ShardVerdict | undefined {
-    if (order.order !== 'begin') return undefined;
+  findLongLockedShard({ first, last }: Shards, nowMs: number): number | undefined {
     for (const [shard, lock] of this.#participant.locks) {
-      if (shard < order.first || order.last < shard || at - lock.at < lockAgeMaxMs) continue;
-      return { verdict: 'notBegun', reason: `shard ${shard} is held by a transaction` };
+      if (first <= shard && shard <= last && nowMs - lock.at >= lockAgeMaxMs) return shard;
     }
     return undefined;
   }
