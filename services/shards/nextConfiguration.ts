@@ -2,8 +2,6 @@
  * The plan's transition function: computes the next configuration from an event. It is pure, so
  * every server computes the same plan.
  */
-
-import { recoverOwners } from './planning/ownersAnew.js';
 import {
   addressesOf,
   isGroupLost,
@@ -12,7 +10,16 @@ import {
   type ShardGroups,
   unplanned,
 } from './shardConfiguration.js';
-import { balanceShards, isOwnedBy, reassignRange, type Shards } from './shardRanges.js';
+import {
+  balanceShards,
+  isOwnedBy,
+  joined,
+  reassignRange,
+  type ShardRange,
+  type Shards,
+  within,
+  without,
+} from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export type ShardsEvent =
@@ -243,4 +250,29 @@ function assertKnownGroups(eventType: string, names: readonly string[], groups: 
   if (unknown === undefined) return;
   const knownNames = Object.keys(groups).join(', ') || 'none';
   throw new Error(`${unknown} is no group here; these are: ${knownNames}`);
+}
+
+/**
+ * Assigns the shards of lost groups, given the survivors' reports. A shard in flight to a lost
+ * group returns to its source, unless another survivor owns it. A shard that no survivor has
+ * restarts empty in the group that the plan names.
+ */
+function recoverOwners(
+  plan: ShardConfiguration,
+  reports: Readonly<Record<string, Pick<ShardStatus, 'owned' | 'open'>>>,
+): readonly ShardRange[] {
+  let missing = plan.ranges;
+  const sentToLost: (ShardRange & { readonly at: number })[] = [];
+  for (const [group, { owned, open }] of Object.entries(reports)) {
+    const toLost = open.filter(({ to }) => isGroupLost(plan, to));
+    for (const shards of toLost.reduce(without, owned)) missing = without(missing, shards);
+    for (const { first, last, at } of toLost) sentToLost.push({ first, last, group, at });
+  }
+  const recovered: ShardRange[] = [];
+  // A shard may have gone to a lost group more than once. The latest source has the newest data.
+  for (const { at: _, ...range } of sentToLost.sort((a, b) => b.at - a.at)) {
+    recovered.push(...within(missing, range).map((shards) => ({ ...shards, group: range.group })));
+    missing = without(missing, range);
+  }
+  return joined([...recovered, ...missing]);
 }
