@@ -2,15 +2,12 @@
  * A group's replicated sharding metadata: its shard table, the plan, and the addresses of its Redis
  * front ends. Control commands from the log change it deterministically.
  */
-import { ShardPlanner, type ShardPlannerOptions } from './planning/shardPlanner.js';
-import type { ShardOrder, ShardOrderOf, ShardVerdict } from './shardOrder.js';
+
 import type { ShardHolder } from './shardable.js';
+import type { ShardOrder, ShardOrderOf, ShardVerdict } from './shardOrder.js';
+import { ShardPlanner, type ShardPlannerOptions } from './shardPlanner.js';
 import type { ShardStatus } from './shardStatus.js';
-import {
-  initialShardTable,
-  type PackedShardTable,
-  ShardTable,
-} from './shardTable.js';
+import { initialShardTable, type PackedShardTable, ShardTable } from './shardTable.js';
 
 /** The metadata in snapshots. */
 export interface PackedGroupShards extends PackedShardTable {

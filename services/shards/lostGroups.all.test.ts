@@ -12,7 +12,7 @@ import {
   shard,
   TextGroup,
   type World,
-} from './allOrders.fixture.js';
+} from './modelChecker.fixture.js';
 import { nextConfiguration } from './nextConfiguration.js';
 import { isGroupLost, type ShardConfiguration, unplanned } from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';

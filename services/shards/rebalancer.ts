@@ -6,7 +6,7 @@ import { type Actor, createActor } from 'xstate';
 import type { Office } from '../../actors/applying/office.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import { type GivingEvent, givingMachine } from './giving.js';
-import { MoveWindow } from './moveSize.js';
+import { MoveWindow } from './moveWindow.js';
 import type { PlanExchange } from './planExchange.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';

@@ -7,7 +7,7 @@ import type { Office } from '../../actors/applying/office.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import { getActorOwner, setActorOwner } from './actorOwner.js';
 import { isMoveResult, type MoveEvent, moveMachine } from './move.js';
-import { chunkBytesMax } from './moveSize.js';
+import { chunkBytesMax } from './moveWindow.js';
 import type { ShardNeighbours } from './planExchange.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';

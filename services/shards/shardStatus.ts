@@ -1,6 +1,6 @@
 /** The status that a group reports about its shards. */
 import type { ServerId } from '../../machines/entry.js';
-import type { LockHolder } from '../transactions/heldShards.js';
+import type { LockHolder } from '../transactions/lockTable.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 import type { Shards } from './shardRanges.js';
 

@@ -11,7 +11,7 @@ import {
   shard,
   TextGroup,
   type World,
-} from './allOrders.fixture.js';
+} from './modelChecker.fixture.js';
 import { initialShardTable, type PackedShardTable, ShardTable } from './shardTable.js';
 
 /** Explores every interleaving of the moves and writes, and reports the first violation. */

@@ -40,12 +40,17 @@ import type { AppliedEntry, Restoring, StateMachine } from '../../actors/applyin
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
 import type { ShardNeighbours } from './planExchange.js';
-import { type Shardable, ShardElsewhere, type ShardHolder, type ShardObjection } from './shardable.js';
+import {
+  type Shardable,
+  ShardElsewhere,
+  type ShardHolder,
+  type ShardObjection,
+} from './shardable.js';
 import { ShardChanges, type ShardReading } from './shardChanges.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import { isGroupLost } from './shardConfiguration.js';
 import { ShardedRestoring, withTable } from './shardedSnapshot.js';
-import { ShardLeader } from './shardOffice.js';
+import { ShardLeader } from './shardLeader.js';
 import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { Shards } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';

@@ -4,8 +4,8 @@ import type { PackedGroupShards } from '../shards/groupShards.js';
 import { sharded } from '../shards/sharded.js';
 import { withTable } from '../shards/shardedSnapshot.js';
 import { initialShardTable } from '../shards/shardTable.js';
+import { type PackedTransactions, Participant } from './participant.js';
 import { type Append, shardedTexts } from './shardedTexts.fixture.js';
-import { type PackedTransactions, Participant } from './transactionTable.js';
 
 type Group = StateMachine<any, any, any, any>;
 

@@ -1,6 +1,6 @@
 /** Model-checks read-only transactions over every interleaving with concurrent activity. */
 import { describe, expect, it } from 'vitest';
-import { type Activity, exploreReads, type Groups } from './everyRead.fixture.js';
+import { type Activity, exploreReads, type Groups } from './readInterleavings.fixture.js';
 
 /** Appends a letter to a shard in the group that owns it. */
 const write = (shard: number, text: string): Activity =>

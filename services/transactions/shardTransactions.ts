@@ -6,11 +6,11 @@ import type { LeaveOffice, Office } from '../../actors/applying/office.js';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardObjection } from '../shards/shardable.js';
 import type { Shards } from '../shards/shardRanges.js';
-import type { LockHolder, ShardLock } from './heldShards.js';
+import type { LockHolder, ShardLock } from './lockTable.js';
+import { type PackedTransactions, Participant } from './participant.js';
+import { type GroupExecutor, RecoveryCoordinator } from './recoveryCoordinator.js';
 import type { TransactionCodec } from './transactionCodec.js';
 import type { TransactionVerdict } from './transactionOrder.js';
-import { type GroupExecutor, RecoveryCoordinator } from './transactionSuccessor.js';
-import { type PackedTransactions, Participant } from './transactionTable.js';
 
 /** A lock of this age, in ms, prevents a move of its shard from starting. */
 const lockAgeMaxMs = 500;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MoveWindow } from './moveSize.js';
+import { MoveWindow } from './moveWindow.js';
 
 /**
  * Returns the steady-state number of parallel moves and their size in KiB. `drag` is the fraction

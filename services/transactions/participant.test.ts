@@ -1,9 +1,9 @@
 /** Tests how a participant handles malformed and stale protocol commands. */
 import { expect, it } from 'vitest';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
+import { Participant } from './participant.js';
 import { type Append, shardedTexts } from './shardedTexts.fixture.js';
 import type { TransactionCommand } from './transactionOrder.js';
-import { Participant } from './transactionTable.js';
 
 function createParticipant(group: string) {
   const machine = shardedTexts();

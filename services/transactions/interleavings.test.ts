@@ -1,6 +1,6 @@
 /** Model-checks cross-group transactions over every interleaving of events. */
 import { describe, expect, it } from 'vitest';
-import { explore, type Scenario } from './everyOrder.fixture.js';
+import { explore, type Scenario } from './interleavings.fixture.js';
 
 const scenarios: Readonly<Record<string, Scenario>> = {
   'one transaction over three groups, with writes': { transactions: [[0, 1, 2]], writes: [2, 0] },

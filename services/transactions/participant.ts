@@ -8,7 +8,7 @@
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { Numbered } from '../../actors/pending/numbered.js';
-import { LockTable, type ParticipantHost, type ShardLock } from './heldShards.js';
+import { LockTable, type ParticipantHost, type ShardLock } from './lockTable.js';
 import type {
   AbortReason,
   CommandResult,

@@ -1,7 +1,7 @@
 /** Tests which group holds the plan, and which events the planner rejects. */
 import { describe, expect, it } from 'vitest';
-import { GroupShards } from '../groupShards.js';
-import type { ShardConfiguration } from '../shardConfiguration.js';
+import { GroupShards } from './groupShards.js';
+import type { ShardConfiguration } from './shardConfiguration.js';
 
 const holder = { take() {}, drop() {} };
 let index = 0;

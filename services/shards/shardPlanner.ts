@@ -3,14 +3,14 @@
  * is the first group. When it leaves or is lost, the first remaining group takes over, which is
  * possible because the newest configuration is the chart's entire state.
  */
-import { HostedMachine } from '../../replicated/hostedMachine.js';
-import { pack } from '../../replicated/packing/pack.js';
-import type { PackedState } from '../../replicated/packing/packedState.js';
-import type { ShardsEvent } from '../nextConfiguration.js';
-import { type ShardConfiguration, unplanned } from '../shardConfiguration.js';
-import type { ShardVerdict } from '../shardOrder.js';
-import { type ShardsContext, shards } from '../shards.js';
-import { flawOf } from './flawOf.js';
+import { HostedMachine } from '../replicated/hostedMachine.js';
+import { pack } from '../replicated/packing/pack.js';
+import type { PackedState } from '../replicated/packing/packedState.js';
+import type { ShardsEvent } from './nextConfiguration.js';
+import { flawOf } from './planning/flawOf.js';
+import { type ShardConfiguration, unplanned } from './shardConfiguration.js';
+import type { ShardVerdict } from './shardOrder.js';
+import { type ShardsContext, shards } from './shards.js';
 
 export interface ShardPlannerOptions {
   /** The name of this group. */

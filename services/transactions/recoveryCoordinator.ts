@@ -5,6 +5,7 @@
 import type { Office } from '../../actors/applying/office.js';
 import { Numbered } from '../../actors/pending/numbered.js';
 import type { Cancel } from '../../actors/time/clock.js';
+import type { Participant } from './participant.js';
 import type { TransactionCodec } from './transactionCodec.js';
 import { Coordinator } from './transactionDriver.js';
 import type {
@@ -12,7 +13,6 @@ import type {
   TransactionCommand,
   TransactionRecord,
 } from './transactionOrder.js';
-import type { Participant } from './transactionTable.js';
 
 /** Executes commands in other groups. */
 export interface GroupExecutor<C> {

@@ -3,13 +3,13 @@
  * role over. Each group receives a plan once. While groups are leaving or a lost group is being
  * recovered, the broadcaster also polls all groups for their shards.
  */
-import type { Office } from '../../../actors/applying/office.js';
-import type { Cancel } from '../../../actors/time/clock.js';
-import type { ShardsEvent } from '../nextConfiguration.js';
-import type { PlanExchange } from '../planExchange.js';
-import type { ShardCodec } from '../shardCodec.js';
-import type { ShardConfiguration } from '../shardConfiguration.js';
-import type { ShardStatus } from '../shardStatus.js';
+import type { Office } from '../../actors/applying/office.js';
+import type { Cancel } from '../../actors/time/clock.js';
+import type { ShardsEvent } from './nextConfiguration.js';
+import type { PlanExchange } from './planExchange.js';
+import type { ShardCodec } from './shardCodec.js';
+import type { ShardConfiguration } from './shardConfiguration.js';
+import type { ShardStatus } from './shardStatus.js';
 
 export interface PlanBroadcasterOptions<C> {
   readonly office: Office<C>;

@@ -1,8 +1,8 @@
 /** The sharding duties of a group's leader: moving, rebalancing and broadcasting the plan. */
 import type { Office } from '../../actors/applying/office.js';
 import type { GroupShards } from './groupShards.js';
+import { PlanBroadcaster } from './planBroadcaster.js';
 import { PlanExchange, type ShardNeighbours } from './planExchange.js';
-import { PlanBroadcaster } from './planning/planBroadcaster.js';
 import { ShardGiver } from './rebalancer.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
