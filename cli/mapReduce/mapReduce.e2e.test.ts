@@ -1,4 +1,4 @@
-/** `raftchart mapreduce run` as a person meets it: what goes wrong, and that nothing is left. */
+/** Tests the errors of `raftchart mapreduce run`, and that failures leave nothing behind. */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -37,46 +37,46 @@ beforeAll(() => {
   writeFileSync(inFolder('file'), '');
   mkdirSync(inFolder('taken'));
   mkdirSync(inFolder('empty'));
-  writeFileSync(inFolder('taken/mr-out-3'), 'of somebody');
+  writeFileSync(inFolder('taken/mr-out-3'), 'foreign file');
 });
 afterAll(() => place.remove());
 
-describe('what cannot be run', () => {
+describe('a job that cannot run', () => {
   const text = exampleNames[0]!;
   const stripsTypes = Boolean((process.features as { typescript?: unknown }).typescript);
   const cases: [string, string[], RegExp][] = [
     ['a missing file', ['--app', 'wordCount', 'none.txt'], /the input none\.txt cannot be read/u],
     ['an empty folder', ['--app', 'wordCount', 'empty'], /the input empty has no files in it/u],
     ['an app that is not there', ['--app', 'none.js', text], /there is no app .*none\.js/u],
-    ['an app without a map', ['--app', 'noMap.js', text], /exports no function map/u],
-    ['an app that is no module', ['--app', 'broken.js', text], /broken\.js cannot be loaded/u],
+    ['an app without a map', ['--app', 'noMap.js', text], /does not export a function named map/u],
+    ['an app with a syntax error', ['--app', 'broken.js', text], /broken\.js cannot be loaded/u],
     [
       'TypeScript',
       ['--app', 'typed.ts', text],
-      stripsTypes ? /exports no function map/u : /compile it/u,
+      stripsTypes ? /does not export a function named map/u : /compile it/u,
     ],
     ['an app without its parameter', ['--app', 'grep', text], /--set pattern=/u],
     [
-      'a folder that is none',
+      'an output folder below a file',
       ['--app', 'wordCount', '--out', 'file/x', text],
       /cannot be written/u,
     ],
     ['outputs that exist', ['--app', 'wordCount', '--out', 'taken', text], /mr-out-3 exists/u],
     ['a map that throws', ['--app', 'throws.js', '--attempts', '2', text], /2 times.*no\?good/u],
     [
-      'a map that throws where nobody catches it',
+      'a map with an uncaught exception',
       ['--app', 'throwsLater.js', '--attempts', '2', text],
       /2 times.*too late/u,
     ],
     [
-      'a map that throws more than can be told',
+      'a map that throws a huge message',
       ['--app', 'throwsLong.js', '--attempts', '2', text],
       /2 times.*too long\.{400}/u,
     ],
     [
       'a map that never returns',
       ['--app', 'endless.js', '--attempts', '2', '--task-limit-ms', '100', text],
-      /2 times.*at one task for 100 ms, which is the limit/u,
+      /2 times.*one task reached the time limit of 100 ms/u,
     ],
     ['too many workers', ['--app', 'wordCount', '--workers', '1000', text], /from 1 to 256/u],
     ['no worker', ['--app', 'wordCount', '--workers', '0', text], /from 1 to 256/u],
@@ -85,7 +85,7 @@ describe('what cannot be run', () => {
   ];
 
   it.concurrent.each(cases)(
-    '%s: is said in one line, and nothing is left',
+    '%s: is reported in one line and leaves nothing behind',
     async (_, words, line) => {
       const out = words.includes('--out') ? [] : ['--out', `of ${words.join(' ')}`];
       const run = place.run('mapreduce', 'run', '--workers', '1', ...out, ...words);
@@ -96,7 +96,7 @@ describe('what cannot be run', () => {
     },
   );
 
-  it('does not touch what was there', () => {
+  it('does not touch existing files', () => {
     expect(readdirSync(inFolder('taken'))).toEqual(['mr-out-3']);
   });
 });
@@ -112,7 +112,7 @@ describe('an app as two filters', () => {
     expect(stdout.trimEnd().split('\n').sort()).toEqual(wanted);
   });
 
-  it('ends without a word when nobody reads on, and says what it cannot write', async () => {
+  it('exits silently on a broken pipe, and reports other write errors', async () => {
     const many = `seq 200000 | ${filter('map --app sort')}`;
     const headed = promisify(execFile)('sh', ['-c', `{ ${many}; echo $? >&2; } | head -n 1`]);
     expect(await headed).toEqual({ stdout: '1\t1\n', stderr: '141\n' });
@@ -121,23 +121,23 @@ describe('an app as two filters', () => {
     await expect(full).rejects.toMatchObject({ code: 1 });
   });
 
-  it('says in one line what it cannot read', async () => {
+  it('reports invalid input in one line', async () => {
     const reducing = `echo nonsense | ${filter('reduce --app sort')}`;
     const failed = promisify(execFile)('sh', ['-c', reducing], { cwd: folder });
     await expect(failed).rejects.toMatchObject({
       code: 1,
-      stderr: 'raftchart: no pair of a key, a tab and JSON: nonsense\n',
+      stderr: 'raftchart: expected a key, a tab and JSON: nonsense\n',
     });
   });
 });
 
 describe('a run', () => {
-  it('goes on although its app sends messages, with as many workers as one likes', async () => {
+  it('tolerates an app that sends IPC messages, with many workers', async () => {
     const words = ['--app', 'sends.js', '--reduce', '1', '--out', 'sent', '--workers', '12'];
     const run = place.run('mapreduce', 'run', ...words, ...exampleNames);
     expect(await run.ended).toBe(0);
     expect(run.stderr).toBe('');
-    expect(run.stdout).toContain('0 given out again');
+    expect(run.stdout).toContain('0 reassigned');
   });
 
   it('is stopped by Ctrl-C, and leaves neither outputs nor processes', async () => {
@@ -146,20 +146,20 @@ describe('a run', () => {
     await run.printed(/mapping/u);
     await eventually(() => expect(existsSync(inFolder('stopped'))).toBe(true));
     run.signalGroup('SIGINT');
-    // It ends when its workers have, as they hold its output.
+    // The command ends only after its workers, which share its output pipes.
     expect(await run.ended).toBe(1);
     expect(run.stderr).toContain('the job was cancelled; no output was left');
     expect(existsSync(inFolder('stopped'))).toBe(false);
   });
 
-  it('leaves out what always fails where that is asked for, and says what', async () => {
+  it('skips and reports input that always fails, with --skip', async () => {
     const words = ['--app', 'throws.js', '--attempts', '2', '--skip', '--out', 'skipped'];
     const run = place.run('mapreduce', 'run', '--workers', '1', ...words, exampleNames[0]!);
     expect(await run.ended).toBe(0);
-    expect(run.stdout).toMatch(/left out: bytes 0 to \d+ of being_ernest\.txt: no\?good/u);
+    expect(run.stdout).toMatch(/skipped: bytes 0 to \d+ of being_ernest\.txt: no\?good/u);
   });
 
-  it('takes an app of a program of its own', async () => {
+  it('runs a user-defined app', async () => {
     writeFileSync(inFolder('words'), 'stop post spot\nalone\nspot pots\n');
     const app = fileURLToPath(new URL('../../examples/mapReduce/anagrams.js', import.meta.url));
     const run = place.run('mapreduce', 'run', '--app', app, '--out', 'anagrams', 'words');
@@ -167,7 +167,7 @@ describe('a run', () => {
     expect(outputs(inFolder('anagrams'))).toEqual(['opst post pots spot stop']);
   });
 
-  it('has the same outputs in pieces, with hardly any memory', async () => {
+  it('has the same outputs with small splits and very little memory', async () => {
     const run = async (out: string, ...words: string[]) => {
       const job = ['--app', 'indexer', '--reduce', '3', '--out', out, ...words];
       expect(await place.run('mapreduce', 'run', ...job, ...exampleNames).ended).toBe(0);

@@ -1,8 +1,8 @@
-/** `raftchart mapreduce`: does what its commands are asked for; each is loaded when it is. */
+/** Dispatches the subcommands of `raftchart mapreduce`, loading each lazily. */
 import { ownWorkers } from '../../services/mapReduce/node/nodeWorkerCount.js';
 import type { MapReduceOrder } from './mapReduceOrders.js';
 
-/** Answers when it is done. Rejects with a `Refusal`. */
+/** Runs a subcommand to completion. Rejects with a `Refusal`. */
 export async function mapReduce(order: MapReduceOrder): Promise<void> {
   switch (order.type) {
     case 'run':
@@ -19,7 +19,7 @@ export async function mapReduce(order: MapReduceOrder): Promise<void> {
   }
 }
 
-/** Its workers start while all that coordinates them is still being loaded. */
+/** Starts the worker processes first, so that they boot while the coordinator's modules load. */
 async function run({ files, options }: Extract<MapReduceOrder, { type: 'run' }>): Promise<void> {
   const { startAhead } = await import('../../services/mapReduce/node/nodeWorkerProcess.js');
   const { cluster, workers = cluster === undefined ? ownWorkers() : 0 } = options;

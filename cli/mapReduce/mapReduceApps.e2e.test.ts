@@ -1,4 +1,4 @@
-/** Apps as people write them: with what they forget, and with what they print. */
+/** Tests apps with common mistakes, and apps that print. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -39,14 +39,14 @@ beforeAll(() => {
 });
 afterAll(() => place.remove());
 
-/** With this on its standard input. */
+/** Runs a subcommand with `input` on its standard input. */
 const filter = (words: string, input = 'a b a\\n') =>
   place.runLine(`printf '${input}' | "${process.execPath}" "${mainPath}" mapreduce ${words}`, {});
 
 describe('a map that emits after it has returned', () => {
   const said = /emitted a pair after it had returned.*forgets\.js:3:/u;
 
-  it('fails its job, which says where, and leaves nothing', async () => {
+  it('fails its job with the source location, and leaves nothing behind', async () => {
     const words = ['--app', 'forgets.js', '--attempts', '2', '--out', 'forgotten'];
     const run = place.run('mapreduce', 'run', ...words, 'words');
     expect(await run.ended).toBe(1);
@@ -54,7 +54,7 @@ describe('a map that emits after it has returned', () => {
     expect(existsSync(inFolder('forgotten'))).toBe(false);
   });
 
-  it('fails as a filter, which says where in one line', async () => {
+  it('fails as a filter, with the source location in one line', async () => {
     const run = filter('map --app ./forgets.js');
     expect(await run.ended).toBe(1);
     expect(run.stderr).toMatch(said);
@@ -69,14 +69,14 @@ describe('an app', () => {
     ['map --app ./neverLoads.js', /a module awaits what never comes/u],
     ['run --out none --app ./broken.js words', /Unexpected token '=' \(.*broken\.js:2\)/u],
     ['run --out none --app ./imports.js words', /Unexpected token '=' \(.*broken\.js:2\)/u],
-  ])('that comes to nothing is told of: %s', async (words, line) => {
+  ])('that fails is reported in one line: %s', async (words, line) => {
     const run = filter(words);
     expect(await run.ended).toBe(1);
     expect(run.stderr).toMatch(line);
     expect(run.stderr.trimEnd().split('\n')).toHaveLength(1);
   });
 
-  it('may be as Windows saves it', async () => {
+  it('may be saved as UTF-16 with an upper-case extension', async () => {
     const program = 'export const map = () => [["k", 1]]; export const reduce = () => "ä";';
     writeFileSync(inFolder('APP.JS'), `\ufeff${program}`, 'utf16le');
     const run = place.run('mapreduce', 'run', '--app', 'APP.JS', '--out', 'windows', 'words');
@@ -84,13 +84,13 @@ describe('an app', () => {
     expect(outputs(inFolder('windows'))).toEqual(['k ä']);
   });
 
-  it('may print, which is no part of the result of a filter', async () => {
+  it('may print without affecting the output of a filter', async () => {
     const run = filter('map --app ./prints.js');
     expect(await run.ended).toBe(0);
     expect(run).toMatchObject({ stdout: 'k\t1\n', stderr: 'a b a\n\n' });
   });
 
-  it('whose map never returns ends with whoever has started its worker', async () => {
+  it('whose map never returns is killed when the parent process dies', async () => {
     const run = place.run('mapreduce', 'run', '--app', 'endless.js', '--out', 'endless', 'words');
     const pid = await eventually(() => {
       const text = readFileSync(inFolder('pid'), 'utf8');
@@ -103,7 +103,7 @@ describe('an app', () => {
 });
 
 describe('the separator of key and value', () => {
-  it('is the one that was asked for', async () => {
+  it('is the one given by --separator', async () => {
     const run = place.run('mapreduce', 'run', '--app', 'wordCount', '--separator', '\\t', 'words');
     expect(await run.ended).toBe(0);
     expect(outputs(place.folder)).toEqual(['a\t2', 'b\t1']);

@@ -1,4 +1,4 @@
-/** The way to a cluster that coordinates jobs, out of the options that name it. */
+/** Connects to a job cluster from command-line options. */
 import {
   connectTo,
   type Entrance,
@@ -9,7 +9,7 @@ import { addressText } from '../optionValues.js';
 import { refuse } from '../refusal.js';
 import type { ClusterOptions } from './mapReduceOrders.js';
 
-/** Throws a `Refusal` for a token that cannot be read. */
+/** Converts the options to connection options. Throws a `Refusal` if the token is unreadable. */
 export function entranceOf(options: ClusterOptions): Entrance {
   return {
     servers: options.cluster.map(addressText),
@@ -20,7 +20,7 @@ export function entranceOf(options: ClusterOptions): Entrance {
   };
 }
 
-/** Throws a `Refusal` for options that cannot be used. Dials with the first request. */
+/** Creates a client that connects on its first request. Throws a `Refusal` for invalid options. */
 export function mapReduceClient(options: ClusterOptions): JobsConnection {
   const entrance = entranceOf(options);
   try {

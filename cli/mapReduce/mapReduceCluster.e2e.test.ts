@@ -1,4 +1,4 @@
-/** Jobs on a cluster of processes, of which each is killed in the middle. */
+/** Tests jobs on a cluster of processes that are killed while the job runs. */
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,7 +20,7 @@ let servers = '';
 let addresses = '';
 const running = new Map<string, CommandRun>();
 
-/** Starts a server, as often as is wanted. */
+/** Starts or restarts a server. */
 async function serve(id: string, ...words: string[]): Promise<void> {
   const own = ['--id', id, '--servers', servers, '--data', path.join(folder, 'servers', id)];
   const run = place.run('mapreduce', 'serve', ...own, ...words);
@@ -46,7 +46,7 @@ function submit(out: string, ...words: string[]): CommandRun {
   return place.run('mapreduce', 'run', ...app, ...where, ...words, ...exampleNames);
 }
 
-/** Waits until `mapreduce status` says of a job that it is in this state. */
+/** Waits until `mapreduce status` reports the job in the given state. */
 async function comesTo(name: string, state: string, also = /./u): Promise<void> {
   await eventually(async () => {
     const status = place.run('mapreduce', 'status', name, '--cluster', addresses);
@@ -56,7 +56,7 @@ async function comesTo(name: string, state: string, also = /./u): Promise<void> 
   });
 }
 
-/** Kills the server that was elected last, and answers which one that was. */
+/** Kills the most recently elected server and returns its id. */
 async function killLeader(): Promise<string> {
   const terms = ['s1', 's2', 's3'].map((id): [string, number] => {
     const said = [...running.get(id)!.stdout.matchAll(/leads in term (\d+)/gu)];
@@ -78,7 +78,7 @@ beforeAll(async () => {
 afterAll(() => place.remove());
 
 describe('a job on a cluster', () => {
-  it('ends with its outputs although each process is killed in turn, and all at once', async () => {
+  it('succeeds although each process is killed in turn, and then all at once', async () => {
     const out = path.join(folder, 'killed');
     const gate = path.join(folder, 'gate');
     const job = submit(out, '--set', `gate=${gate}`);
@@ -96,13 +96,13 @@ describe('a job on a cluster', () => {
     await Promise.all(all.map(kill));
     await Promise.all(['s1', 's2', 's3'].map((id) => serve(id)));
     await Promise.all(['w1', 'w2'].map(work));
-    // Until now one map at least could not end.
+    // The gate has kept at least one map task from finishing.
     writeFileSync(gate, '');
     expect(`${job.stderr}${await job.ended}`).toBe('0');
     expect(outputs(out)).toEqual(await sequential(wordCount, folder, exampleNames));
   });
 
-  it('goes on when its leader is killed while it reduces, and while it publishes', async () => {
+  it('survives the loss of its leader while reducing and while publishing', async () => {
     const out = path.join(folder, 'leaderless');
     const gate = path.join(folder, 'reduceGate');
     const words = ['--set', 'ms=0', '--set', `reduceGate=${gate}`, '--attempts', '1000000'];
@@ -110,7 +110,7 @@ describe('a job on a cluster', () => {
     const [, name = ''] = await job.printed(/job (\w+)/u);
     await comesTo(name, 'reducing');
     const first = await killLeader();
-    // What somebody else has put there keeps it from ending, and is not overwritten.
+    // A foreign file blocks publishing, and is not overwritten.
     const foreign = path.join(out, 'mr-out-3');
     writeFileSync(foreign, '');
     writeFileSync(gate, '');
@@ -124,13 +124,13 @@ describe('a job on a cluster', () => {
     expect(outputs(out)).toEqual(await sequential(wordCount, folder, exampleNames));
   });
 
-  it('ends without a trace when it is cancelled, and its workers are free', async () => {
+  it('leaves nothing behind when cancelled, and frees its workers', async () => {
     const out = path.join(folder, 'cancelled');
     const job = submit(out, '--set', 'ms=600000');
     const [, name = ''] = await job.printed(/job (\w+)/u);
     await comesTo(name, 'mapping', /2 running/u);
     expect(readdirSync(out)).toEqual([`.mapreduce-${name}`]);
-    // Who waits for it is no longer there: it is up to the one that cancels.
+    // Detach the submitter, so that the cancel command has to clean up.
     job.signalGroup('SIGINT');
     expect(await job.ended).toBe(0);
     const cancel = (which: string) =>
@@ -145,7 +145,7 @@ describe('a job on a cluster', () => {
     expect(none.stderr).toMatch(/^raftchart: there is no job unheard[^\n]*\n$/u);
   });
 
-  it('tells whoever waits for it that somebody has cancelled it', async () => {
+  it('reports its cancellation to the waiting submitter', async () => {
     const out = path.join(folder, 'told');
     const job = submit(out, '--set', 'ms=600000');
     const [, name = ''] = await job.printed(/job (\w+)/u);

@@ -1,4 +1,4 @@
-/** The commands and options of `raftchart mapreduce`, and their help. */
+/** Defines the subcommands, options and help texts of `raftchart mapreduce`. */
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Parameters } from '../../services/mapReduce/app.js';
 import type { Actions } from '../actions.js';
@@ -67,17 +67,13 @@ function addRun(mapReduce: Command, actions: Actions): void {
     .option('--out <folder>', 'folder for the outputs: mr-out-0, mr-out-1, ...', '.')
     .option(
       '--split-bytes <number>',
-      'map larger files in pieces of this size; default: 16 MiB',
+      'split larger files into map tasks of this size; default: 16 MiB',
       countValue,
     )
-    .option(
-      '--task-timeout-ms <ms>',
-      'give a task to another worker after this long; default: 10000',
-      countValue,
-    )
+    .option('--task-timeout-ms <ms>', 'reassign a task after this long; default: 10000', countValue)
     .option(
       '--task-limit-ms <ms>',
-      'stop a worker after this long at one task; default: 1 h',
+      'kill a worker after this long on one task; default: 1 h',
       countValue,
     )
     .option(
@@ -85,7 +81,7 @@ function addRun(mapReduce: Command, actions: Actions): void {
       'fail the job when a task has failed this often; default: 10',
       countValue,
     )
-    .option('--skip', 'skip lines, or pieces, of the input for which the map fails')
+    .option('--skip', 'skip input lines or splits on which the map fails')
     .option('--cluster <addresses>', 'run the job on this cluster', addressesValue);
   memory(entrance(encoding(separator(run)))).action(
     (files: string[], options: RunOptions, command: Command) => {
@@ -96,7 +92,7 @@ function addRun(mapReduce: Command, actions: Actions): void {
 }
 
 function addWorker(mapReduce: Command, actions: Actions): void {
-  const worker = mapReduce.command('worker').description('work for a cluster, until Ctrl-C');
+  const worker = mapReduce.command('worker').description('run tasks for a cluster, until Ctrl-C');
   memory(cluster(worker))
     .option('--workers <number>', 'number of worker processes', workersValue, 1)
     .action((options: WorkerOptions, command: Command) => {
@@ -110,10 +106,10 @@ function addServe(mapReduce: Command, actions: Actions): void {
   const serve = namingServers(serverCommand(mapReduce, 'serve', description))
     .option(
       '--listen <address>',
-      'listen here for the other servers, if not at its address in --servers',
+      'address to listen on, if different from the one in --servers',
       addressValue,
     )
-    .option('--found', 'create the server first; for its first start only');
+    .option('--found', 'bootstrap the server; for its first start only');
   addServerProtection(serve).action((options: ServeOptions, command: Command) => {
     assertNamed(options, command);
     assertWholeTls(options, command);
@@ -128,12 +124,12 @@ function cluster(command: Command): Command {
 }
 
 function entrance(command: Command): Command {
-  const name = 'name of that cluster';
+  const name = 'name of the cluster';
   return addClientProtection(command.option('--cluster-name <name>', name, serverIdValue, 'main'));
 }
 
 function memory(command: Command): Command {
-  const text = 'memory for pairs in a worker; more is written to disk';
+  const text = 'buffer size for pairs in each worker; the excess is spilled to disk';
   return command.option('--memory-bytes <number>', text, countValue, memoryBytes);
 }
 
@@ -149,14 +145,11 @@ function encoding(command: Command): Command {
 
 function app(command: Command): Command {
   return command
-    .requiredOption(
-      '--app <module>',
-      'module of the app, or the name of one that ships, such as wordCount',
-    )
+    .requiredOption('--app <module>', 'path of the app module, or a built-in app such as wordCount')
     .option('--set <name=value>', 'parameter of the app; may be repeated', parameterValue, {});
 }
 
-/** Comes once for each parameter. */
+/** Parses one `--set` option and adds it to the earlier ones. */
 function parameterValue(text: string, before: Parameters): Parameters {
   const [name = '', value] = text.split(/=(.*)/su);
   if (name === '' || value === undefined) {

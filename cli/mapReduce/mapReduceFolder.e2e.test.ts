@@ -1,4 +1,4 @@
-/** What jobs do to each other's folders and input, with processes. */
+/** Tests output folders that jobs compete for, and input that changes during a job. */
 import { existsSync, readdirSync, truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -24,27 +24,27 @@ beforeAll(() => writeExampleTexts(folder));
 afterAll(() => place.remove());
 
 describe('a folder for outputs', () => {
-  it('takes one job at a time, and another one when that was killed', async () => {
+  it('admits one job at a time, and another after the first was killed', async () => {
     const first = run('one', ...never, ...exampleNames);
     await first.printed(/mapping/u);
     const second = run('one', '--app=wordCount', ...exampleNames);
     expect(await second.ended).toBe(1);
-    expect(second.stderr).toMatch(/^raftchart: .*mapreduce-.* is of process \d+ on [^\n]+\n$/u);
+    expect(second.stderr).toMatch(/^raftchart: .*mapreduce-.* belongs to process \d+ on [^\n]+\n$/u);
     expect(readdirSync(inFolder('one'))).toHaveLength(1);
     first.signal('SIGKILL');
-    // Its workers hold its output until they have ended too.
+    // The run ends only after its workers, which share its output pipes.
     expect(await first.ended).toBe('SIGKILL');
     expect(readdirSync(inFolder('one'))).toHaveLength(1);
     const third = run('one', '--app=wordCount', ...exampleNames);
     expect(`${third.stderr}${await third.ended}`).toBe('0');
-    expect(third.stdout).toMatch(/removed [^\n]*mapreduce-[^\n]* is no more\n/u);
+    expect(third.stdout).toMatch(/removed [^\n]*mapreduce-[^\n]* has exited\n/u);
     expect(readdirSync(inFolder('one')).filter((name) => name.startsWith('.'))).toEqual([]);
     expect(outputs(inFolder('one'))).toEqual(await sequential(wordCount, folder, exampleNames));
   });
 });
 
 describe('an input', () => {
-  it('that becomes shorter while the job runs fails it, in one line', async () => {
+  it('that is truncated during the job fails it with a one-line error', async () => {
     const [gate, file] = [inFolder('gate'), inFolder('tom.txt')];
     writeFileSync(file, 'some words\n');
     const gated = [`--app=${slow}`, '--set=ms=0', `--set=gate=${gate}`, '--attempts=2'];

@@ -1,4 +1,4 @@
-/** Input as people have it: in other encodings, packed, in folders, in a pipe, in many pieces. */
+/** Tests input in other encodings, compressed, in folders, piped, and in many small files. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -38,7 +38,7 @@ describe('a job', () => {
     ['a byte-order mark', 'marked.txt'],
     ['UTF-16', 'utf16.txt'],
     ['gzip', 'packed.gz'],
-    ['an encoding that is named', '--encoding latin1 latin1.txt'],
+    ['an encoding that is named', 'an explicit encoding'],
     ['standard input', '- < marked.txt'],
   ])('reads %s', async (_, input) => {
     for (const app of ['wordCount', 'sort']) {
@@ -50,23 +50,23 @@ describe('a job', () => {
     }
   });
 
-  it('says where its input is no UTF-8', async () => {
+  it('reports the offset of invalid UTF-8', async () => {
     for (const app of ['wordCount', 'sort']) {
       const words = ['--app', app, '--attempts', '1', '--workers', '1', '--out', 'none'];
       const run = place.run('mapreduce', 'run', ...words, 'latin1.txt');
       expect(await run.ended).toBe(1);
-      expect(run.stderr).toContain('latin1.txt is no UTF-8 from byte 1 on: give its encoding');
+      expect(run.stderr).toContain('latin1.txt is not valid UTF-8 at byte 1: specify its encoding');
     }
   });
 
-  it('leaves out a line of one of many small files, and says of which', async () => {
+  it('skips a line in one of many small files, and names that file', async () => {
     const words = ['--app', 'lines.js', '--out', 'skipped', '--reduce', '1', 'many'];
     const failed = place.run('mapreduce', 'run', '--attempts', '1', ...words);
     expect(await failed.ended).toBe(1);
-    expect(failed.stderr).toMatch(/: bytes 2 to 6 of many\/f7: the value of "bad" is no JSON/u);
+    expect(failed.stderr).toMatch(/: bytes 2 to 6 of many\/f7: the value of "bad" is not JSON/u);
     const run = place.run('mapreduce', 'run', '--skip', ...words);
     expect(await run.ended).toBe(0);
-    expect(run.stdout).toMatch(/left out: bytes 2 to 6 of many\/f7: /u);
+    expect(run.stdout).toMatch(/skipped: bytes 2 to 6 of many\/f7: /u);
     expect(outputs(inFolder('skipped'))).toEqual(['0 50', '1 49', '2 50', 'x 1', 'y 1']);
   });
 });

@@ -1,4 +1,4 @@
-/** `raftchart mapreduce status` and `cancel`: the jobs of a running cluster. */
+/** `raftchart mapreduce status` and `cancel`, for the jobs of a running cluster. */
 import { jobProgress, leftOut } from '../../services/mapReduce/job/jobProgress.js';
 import { boardAt, jobAt } from '../../services/mapReduce/mapReduceMachines.js';
 import { cancelJob, unknownJob } from '../../services/mapReduce/node/nodeCancelJob.js';
@@ -10,7 +10,7 @@ import { leftOutLine, progressLines } from './mapReduceProgress.js';
 
 type JobsOrder = Extract<MapReduceOrder, { type: 'status' | 'cancel' }>;
 
-/** Prints what it learned or did. Rejects with a `Refusal`. */
+/** Runs the subcommand and prints the result. Rejects with a `Refusal`. */
 export async function mapReduceJobs(order: JobsOrder): Promise<void> {
   const connection = mapReduceClient(order.options);
   try {

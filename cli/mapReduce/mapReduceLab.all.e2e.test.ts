@@ -1,4 +1,4 @@
-/** The tests of the lab, with processes: each figure of its script is a line here. */
+/** The tests of the MIT 6.5840 MapReduce lab, with real processes and the lab's parameters. */
 import { cpSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -33,18 +33,18 @@ function newPlace(): Workplace {
   return workplace;
 }
 
-/** Runs a job over the texts, and answers its outputs. */
+/** Runs a job over the example texts and returns its output lines. */
 async function ran(place: Workplace, ...words: string[]): Promise<string[]> {
   const { folder } = place;
   const job = place.run('mapreduce', 'run', ...words, ...exampleNames);
   const code = await job.ended;
   expect(`${job.stderr}${code}`).toBe('0');
-  // What was between map and reduce is gone.
+  // The intermediate files are gone.
   expect(readdirSync(folder).filter((name) => name.startsWith('.'))).toEqual([]);
   return outputs(folder);
 }
 
-it.runIf(triesAll)('has as much to read as that of the lab', () => {
+it.runIf(triesAll)('has as much input as the lab', () => {
   const sizes = exampleNames.map((name) => statSync(path.join(texts.folder, name)).size);
   expect(sizes.reduce((sum, size) => sum + size)).toBe(3_301_104);
 });
@@ -74,7 +74,7 @@ describe.concurrent('a job', () => {
     expect(lines.filter((line) => line.endsWith(' 2')).length).toBeGreaterThanOrEqual(2);
   });
 
-  it('calls each map once, where nobody is late', async () => {
+  it('calls each map once if no task times out', async () => {
     const place = newPlace();
     const words = ['--app', awkwardApp('jobCount'), '--set', `folder=${place.folder}`];
     const calm = '--task-timeout-ms=600000';

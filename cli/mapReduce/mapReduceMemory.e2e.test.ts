@@ -1,4 +1,4 @@
-/** How much memory a worker takes: docs/pictures/mapreduce-memory.svg is the same at length. */
+/** Tests a worker's peak memory. docs/pictures/mapreduce-memory.svg shows longer runs. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +12,7 @@ const app = fileURLToPath(
 const place = new Workplace();
 afterAll(() => place.remove());
 
-/** The most that the worker has had, MB, where its map emits so many MB. */
+/** Returns the worker's peak memory in MB, for a map that emits the given amount. */
 async function mostOf(megabytes: number): Promise<number> {
   const name = `of ${megabytes}`;
   const calm = '--task-timeout-ms=600000';
@@ -26,9 +26,9 @@ async function mostOf(megabytes: number): Promise<number> {
 }
 
 describe('the memory of a worker', () => {
-  it('does not grow with what its map emits and its reduce reads', async () => {
+  it('does not grow with the amount of intermediate data', async () => {
     const few = await mostOf(8);
-    // Were all of it kept, it would be 100 MB more.
+    // Keeping all data in memory would take 100 MB more.
     expect(await mostOf(100)).toBeLessThan(few + 50);
   });
 });

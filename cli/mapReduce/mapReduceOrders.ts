@@ -1,10 +1,10 @@
-/** What the commands of `raftchart mapreduce` can be asked for, as their options say it. */
+/** The parsed options of the `raftchart mapreduce` subcommands. */
 import type { Address } from '../../actors/transport/address.js';
 import type { Parameters } from '../../services/mapReduce/app.js';
 import type { InitOptions } from '../cluster/init.js';
 import type { ProtectionOptions } from '../cluster/protection.js';
 
-/** Where a running cluster is, and how one is let in. */
+/** A running cluster's addresses and the client's credentials. */
 export interface ClusterOptions extends Omit<ProtectionOptions, 'tlsClientCa'> {
   readonly cluster: readonly Address[];
   readonly clusterName: string;
@@ -15,7 +15,7 @@ export interface RunOptions extends Omit<ClusterOptions, 'cluster'> {
   readonly app: string;
   readonly set: Parameters;
   readonly reduce: number;
-  /** As many as there are processors, unless a cluster has its own. */
+  /** Default: one per processor, or 0 with a cluster. */
   readonly workers?: number;
   readonly out: string;
   readonly splitBytes?: number;
@@ -35,20 +35,20 @@ export interface WorkerOptions extends ClusterOptions {
 
 export interface ServeOptions extends InitOptions, ProtectionOptions {
   readonly found?: boolean;
-  /** Where to hear others, if not at the own one of the addresses. */
+  /** The address to listen on, if it differs from this server's entry in `servers`. */
   readonly listen?: Address;
 }
 
 export interface StreamOptions {
   readonly app: string;
   readonly set: Parameters;
-  /** That of a mapper's input. */
+  /** The encoding of a mapper's input. */
   readonly encoding?: string;
-  /** What a reducer puts between a key and its value. */
+  /** The text that a reducer prints between a key and its value. */
   readonly separator?: string;
 }
 
-/** One command, and what it was given. */
+/** A subcommand with its arguments. */
 export type MapReduceOrder =
   | { readonly type: 'run'; readonly files: readonly string[]; readonly options: RunOptions }
   | { readonly type: 'worker'; readonly options: WorkerOptions }

@@ -22,11 +22,11 @@ describe('the progress of a job', () => {
     expect(progressLines(halfway)).toEqual([
       'mapping  [############............] 6 done, 2 running, 4 waiting',
       'reducing [........................] 0 done, 0 running, 12 waiting',
-      '6.0 MiB of 12.0 MiB mapped, 2.0 MiB/s, 3 s, about 9 s left, 1 given out again',
+      '6.0 MiB of 12.0 MiB mapped, 2.0 MiB/s, 3 s, about 9 s left, 1 reassigned',
     ]);
   });
 
-  it('promises no time before anything is done', () => {
+  it('estimates no time before a task is done', () => {
     const stages = halfway.stages.map((stage) => ({ ...stage, done: 0 }));
     expect(progressLines({ ...halfway, stages })[2]).toContain('time left unknown');
   });
@@ -37,7 +37,7 @@ describe('the progress of a job', () => {
     expect(summaryLines(small, examplePlan())[0]).toMatch(/^done: 34\.0 KiB in .*11\.3 KiB\/s/u);
   });
 
-  it('says after a while that nobody works, unless somebody does', () => {
+  it('suggests starting workers if no task starts for a while', () => {
     const stages = [{ stage: 'mapping' as const, waiting: 12, running: 0, done: 0 }];
     const lineOf = (more: object) => noWorkerLine({ ...halfway, stages, ...more }, 'a:1,b:2');
     expect(lineOf({ elapsedMs: 4_999 })).toBeUndefined();
@@ -48,13 +48,13 @@ describe('the progress of a job', () => {
   it('ends with a summary', () => {
     const done = { ...halfway, state: 'done' as const, skipped: 2 };
     expect(summaryLines(done, examplePlan({ reduceCount: 3 }))).toEqual([
-      'done: 12.0 MiB in 3.0 s (4.0 MiB/s); 6 tasks mapping, 0 tasks reducing; 1 given out again',
-      '2 parts of the input were left out',
+      'done: 12.0 MiB in 3.0 s (4.0 MiB/s); 6 tasks mapping, 0 tasks reducing; 1 reassigned',
+      '2 parts of the input were skipped',
       'outputs: /out/mr-out-0 to mr-out-2',
     ]);
   });
 
-  it('is a line for each stage where no terminal is', () => {
+  it('is one line per stage without a terminal', () => {
     let text = '';
     const display = progressDisplay({ write: (more: string) => (text += more) });
     display.show(halfway);
@@ -68,7 +68,7 @@ describe('the progress of a job', () => {
     ]);
   });
 
-  it('is drawn in its place on a terminal', () => {
+  it('is redrawn in place on a terminal', () => {
     let text = '';
     const output = { isTTY: true, columns: 40, write: (more: string) => (text += more) };
     const display = progressDisplay(output);
@@ -79,7 +79,7 @@ describe('the progress of a job', () => {
     expect(text).toContain('mapping  [####');
   });
 
-  it('is above what is said after it, and no longer promises any time', () => {
+  it('stays above later lines, without a time estimate once done', () => {
     let text = '';
     const output = { isTTY: true, columns: 100, write: (more: string) => (text += more) };
     const display = progressDisplay(output);
@@ -88,7 +88,7 @@ describe('the progress of a job', () => {
     display.say('the end');
     display.close();
     expect(text.split('\n').slice(-3)).toEqual([
-      '6.0 MiB of 12.0 MiB mapped, 2.0 MiB/s, 3 s, 1 given out again',
+      '6.0 MiB of 12.0 MiB mapped, 2.0 MiB/s, 3 s, 1 reassigned',
       'the end',
       '',
     ]);

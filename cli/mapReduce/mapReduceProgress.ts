@@ -1,4 +1,4 @@
-/** What `mapreduce run` shows of its job: a few lines that are drawn anew, or a line a stage. */
+/** The progress display of `mapreduce run`: redrawn on a terminal, otherwise one line per stage. */
 
 import { oneLine } from '../../actors/oneLine.js';
 import { type JobPlan, placeText } from '../../services/mapReduce/job/jobPlan.js';
@@ -14,10 +14,10 @@ import { Redrawn } from '../terminal/redrawn.js';
 const barLength = 24;
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
-/** A job at which nobody works for so long may have no workers, ms. */
+/** After this time without a started task, in ms, the display suggests starting workers. */
 const workerMs = 5_000;
 
-/** An amount of input, large or small. */
+/** Formats a size with a suitable unit. */
 function sizeText(bytes: number): string {
   if (bytes < kibibyte) return `${Math.round(bytes)} bytes`;
   return bytes < mebibyte
@@ -25,17 +25,17 @@ function sizeText(bytes: number): string {
     : `${(bytes / mebibyte).toFixed(1)} MiB`;
 }
 
-/** So much a second. */
+/** Formats a rate in bytes per second. */
 function rateText(bytes: number, seconds: number): string {
   return `${sizeText(seconds > 0 ? bytes / seconds : 0)}/s`;
 }
 
-/** What was left out of the result. Reasons come from programs of others. */
+/** Formats skipped input. The reason comes from user code, so it is reduced to one line. */
 export function leftOutLine({ name, from, to, reason }: LeftOut): string {
-  return `left out: ${placeText({ name, from, to })}: ${oneLine(reason)}`;
+  return `skipped: ${placeText({ name, from, to })}: ${oneLine(reason)}`;
 }
 
-/** All of it, as lines for a terminal. */
+/** Formats the progress as lines for a terminal. */
 export function progressLines(progress: JobProgress): string[] {
   const { stages, reissues, mappedBytes, inputBytes, elapsedMs } = progress;
   const seconds = elapsedMs / 1_000;
@@ -46,7 +46,7 @@ export function progressLines(progress: JobProgress): string[] {
       rateText(mappedBytes, seconds),
       `${seconds.toFixed(0)} s`,
       ...timeLeft(progress),
-      `${reissues} given out again`,
+      `${reissues} reassigned`,
     ].join(', '),
   ];
 }
@@ -59,7 +59,7 @@ function stageLine({ stage, waiting, running, done }: StageProgress): string {
   return `${stage.padEnd(8)} [${bar}] ${counts}`;
 }
 
-/** As if all tasks took the same, and a reduce as long as a map. Nothing of a job that is over. */
+/** Estimates the remaining time, assuming that all tasks take equally long. Empty once ended. */
 function timeLeft({ state, stages, elapsedMs }: JobProgress): string[] {
   if (state === 'done' || state === 'failed' || state === 'cancelled') return [];
   const done = stages.reduce((sum, stage) => sum + stage.done, 0);
@@ -68,7 +68,7 @@ function timeLeft({ state, stages, elapsedMs }: JobProgress): string[] {
   return [`about ${Math.ceil((elapsedMs * left) / done / 1_000)} s left`];
 }
 
-/** What has come of a job that is done. */
+/** Formats the summary of a completed job. */
 export function summaryLines(progress: JobProgress, plan: JobPlan): string[] {
   const { stages, reissues, skipped, inputBytes, elapsedMs } = progress;
   const seconds = elapsedMs / 1_000;
@@ -76,13 +76,13 @@ export function summaryLines(progress: JobProgress, plan: JobPlan): string[] {
   const size = sizeText(inputBytes);
   const rate = rateText(inputBytes, seconds);
   return [
-    `done: ${size} in ${seconds.toFixed(1)} s (${rate}); ${counts}; ${reissues} given out again`,
-    ...(skipped > 0 ? [`${skipped} parts of the input were left out`] : []),
+    `done: ${size} in ${seconds.toFixed(1)} s (${rate}); ${counts}; ${reissues} reassigned`,
+    ...(skipped > 0 ? [`${skipped} parts of the input were skipped`] : []),
     `outputs: ${plan.outFolder}/mr-out-0 to mr-out-${plan.reduceCount - 1}`,
   ];
 }
 
-/** What whoever waits for a job on a cluster may have forgotten; undefined once it is worked on. */
+/** Returns a hint to start workers if a job has waited too long for its first one. */
 export function noWorkerLine(
   { stages, elapsedMs }: JobProgress,
   addresses: string,
@@ -90,19 +90,19 @@ export function noWorkerLine(
   const isBegun = stages.some(({ running, done }) => running + done > 0);
   if (isBegun || elapsedMs < workerMs) return undefined;
   const remedy = `raftchart mapreduce worker --cluster ${addresses}`;
-  return `nobody works on it yet: if there are no workers, start some with "${remedy}"`;
+  return `no task has started yet: if there are no workers, start some with "${remedy}"`;
 }
 
-/** Where a job is watched. */
+/** Displays a job's progress. */
 export interface ProgressDisplay {
   show(progress: JobProgress): void;
-  /** A line that stays. */
+  /** Prints a permanent line. */
   say(line: string): void;
-  /** Nothing is drawn any more: what is said now comes after it. Idempotent. */
+  /** Stops redrawing. Later lines are printed below the display. Idempotent. */
   close(): void;
 }
 
-/** The display that fits where the output goes. */
+/** Creates the display that suits the output stream. */
 export function progressDisplay(output: Output): ProgressDisplay {
   return output.isTTY === true ? new LiveProgress(output) : new StageLines(output);
 }

@@ -1,6 +1,6 @@
 /**
- * `raftchart mapreduce run`: one job, from its files to its outputs, as people watch it. Unless a
- * cluster is named, its coordinator is in this process, and its workers are processes of this one.
+ * `raftchart mapreduce run`: runs one job and displays its progress. Unless a cluster is given, the
+ * coordinator runs in this process and the workers are its child processes.
  */
 import process from 'node:process';
 import { RaftError } from '../../actors/raftError.js';
@@ -29,7 +29,7 @@ import {
   summaryLines,
 } from './mapReduceProgress.js';
 
-/** Prints how it goes, and a summary. Rejects with a `Refusal`. */
+/** Runs the job, and prints its progress and a summary. Rejects with a `Refusal`. */
 export async function mapReduceRun(files: readonly string[], options: RunOptions): Promise<void> {
   const display = progressDisplay(process.stdout);
   const stop = new StopSignals();
@@ -82,14 +82,14 @@ function jobOf(
   };
 }
 
-/** Waits for its end; what stops the command cancels a job of its own, and leaves another one. */
+/** Waits for the job. A stop signal cancels a local job, and detaches from one on a cluster. */
 async function watched(
   run: MapReduceRun,
   { cluster }: RunOptions,
   display: ProgressDisplay,
   signal: AbortSignal,
 ): Promise<void> {
-  if (cluster !== undefined) display.say(`job ${run.job}; it goes on without this process`);
+  if (cluster !== undefined) display.say(`job ${run.job}; it continues if this process exits`);
   let isLeft = false;
   const stop = (): void => {
     isLeft = cluster !== undefined;
@@ -105,7 +105,7 @@ async function watched(
   }
 }
 
-/** Says what has come of it. */
+/** Prints the final progress, the skipped input and the summary. */
 function conclude(
   { progress, skipped }: MapReduceResult,
   { plan }: MapReduceRun,
@@ -119,7 +119,7 @@ function conclude(
 
 const known = [AppRefused, JobRefused, JobFailed, JobCancelled, WorkersFailed, RaftError];
 
-/** What a person has to know, as one line; all else is a fault of the program. */
+/** Turns expected errors into a one-line `Refusal`. Any other error is a bug and is rethrown. */
 function refuseKnown(error: unknown): never {
   if (known.some((kind) => error instanceof kind)) refuse(error);
   throw error;

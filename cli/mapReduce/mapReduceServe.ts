@@ -1,7 +1,6 @@
 /**
- * `raftchart mapreduce serve`: one server of a cluster that coordinates jobs. It is a command of
- * its own, beside `serve`, since a cluster replicates one state machine: that one has keys and
- * values, this one has jobs.
+ * `raftchart mapreduce serve`: runs one server of a cluster that coordinates jobs. It is separate
+ * from `serve`, which runs the key-value store, because a cluster replicates one state machine.
  */
 
 import { createServer } from '../../actors/server.js';
@@ -17,7 +16,7 @@ import { Refusal, refuse } from '../refusal.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import type { ServeOptions } from './mapReduceOrders.js';
 
-/** Answers when the server has been stopped. Rejects with a {@link Refusal}. */
+/** Resolves when the server has stopped. Rejects with a {@link Refusal}. */
 export async function mapReduceServe(options: ServeOptions): Promise<void> {
   const { id, cluster, servers, data } = options;
   const transport = transportOf(options);
@@ -47,7 +46,7 @@ export async function mapReduceServe(options: ServeOptions): Promise<void> {
   await server.stop();
 }
 
-/** Nothing is read of the files of TLS before it opens, which says what is wrong with them. */
+/** The TLS files are read when the transport opens, which also reports their errors. */
 function transportOf(options: ServeOptions) {
   const { listen } = options;
   const token = tokenIn(options.clientTokenFile);

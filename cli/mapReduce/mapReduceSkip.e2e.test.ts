@@ -1,4 +1,4 @@
-/** Records that no map can stand, with processes: what is left out, and what is said of it. */
+/** Tests how bad records are skipped and reported, with real processes. */
 import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,7 +13,7 @@ const thrown = `what a line (${badLines}:11:34)`;
 const place = new Workplace();
 const { folder } = place;
 
-/** Lines of seven bytes, of which some are bad. */
+/** Lines of seven bytes each, some of which are replaced by bad ones. */
 const lines = Array.from({ length: 30 }, (_, number) => `line${10 + number}`);
 const bad = { 4: 'throws', 12: 'exits ', 20: 'kills ' };
 const good = lines.filter((_, number) => !(number in bad));
@@ -30,16 +30,16 @@ function run(out: string, ...words: string[]) {
 }
 
 describe.concurrent('bad records', () => {
-  it('are left out one by one where that is asked for, and named', async () => {
-    // In three pieces.
+  it('are skipped individually and reported, with --skip', async () => {
+    // Three splits.
     const job = run('skipped', '--skip', '--workers', '2', '--split-bytes', '70', 'text');
     expect(`${await job.ended}${job.stderr}`).toBe('0');
     expect(outputs(path.join(folder, 'skipped'))).toEqual(good.map((line) => `${line} 1`));
-    const said = job.stdout.split('\n').filter((line) => line.startsWith('left out: '));
+    const said = job.stdout.split('\n').filter((line) => line.startsWith('skipped: '));
     expect(said.sort()).toEqual([
-      'left out: bytes 140 to 147 of text: its worker ended with SIGKILL',
-      `left out: bytes 28 to 35 of text: ${thrown}`,
-      'left out: bytes 84 to 91 of text: its worker ended with exit code 3',
+      'skipped: bytes 140 to 147 of text: its worker ended with SIGKILL',
+      `skipped: bytes 28 to 35 of text: ${thrown}`,
+      'skipped: bytes 84 to 91 of text: its worker ended with exit code 3',
     ]);
   });
 
@@ -47,7 +47,7 @@ describe.concurrent('bad records', () => {
     ['throws', '0', `bytes 28 to 35 of text: ${thrown}`],
     ['ends its worker', '5', 'bytes 84 to 91 of text: its worker ended with exit code 3'],
     ['kills its worker', '13', 'bytes 140 to 147 of text: its worker ended with SIGKILL'],
-  ])('end the job otherwise, and are named: one that %s', async (_, first, place) => {
+  ])('otherwise fail the job and are named: one that %s', async (_, first, place) => {
     const name = `from${first}`;
     const text = lines.map((line, at) => (at < Number(first) ? line : ((bad as any)[at] ?? line)));
     writeFileSync(path.join(folder, name), text.map((line) => `${line}\n`).join(''));
@@ -55,7 +55,7 @@ describe.concurrent('bad records', () => {
     expect(await job.ended).toBe(1);
     const where = place.replace('text', name);
     expect(job.stderr).toBe(
-      `raftchart: the job failed: map task 0 came to nothing 2 times; the last time at ${where}\n`,
+      `raftchart: the job failed: map task 0 failed 2 times; the last time at ${where}\n`,
     );
     expect(existsSync(path.join(folder, `failed${first}`))).toBe(false);
   });

@@ -1,6 +1,6 @@
 /**
- * `raftchart mapreduce map` and `reduce`: an app as the two filters that Hadoop Streaming, Spark's
- * `pipe` or a plain shell pipeline run.
+ * `raftchart mapreduce map` and `reduce`: run an app as filters for Hadoop Streaming, Spark's
+ * `pipe` or a shell pipeline.
  */
 
 import { resolve } from 'node:path';
@@ -13,16 +13,16 @@ import { streamMap, streamReduce } from '../../services/mapReduce/tasks/nodeStre
 import { refuse } from '../refusal.js';
 import type { StreamOptions } from './mapReduceOrders.js';
 
-/** What a shell says of a program that SIGPIPE has ended. */
+/** The exit code that a shell reports for SIGPIPE. */
 const brokenPipe = 128 + 13;
 
-/** From standard input to standard output. Rejects with a `Refusal`. */
+/** Filters standard input to standard output. Rejects with a `Refusal`. */
 export async function mapReduceStream(
   type: 'map' | 'reduce',
   { app: name, set, separator, encoding }: StreamOptions,
 ): Promise<void> {
   const { stdout } = process;
-  // What an app prints is for people, and would be taken for a line of the result.
+  // Redirect the app's own output, which would otherwise mix with the result.
   Object.defineProperty(process, 'stdout', { value: process.stderr });
   const isShipped = (shippedApps as readonly string[]).includes(name);
   const app = await loadApp(isShipped ? name : resolve(name), set).catch((error: unknown) => {
@@ -34,9 +34,9 @@ export async function mapReduceStream(
       ? streamMap(app, process.stdin, stdout, encoding)
       : streamReduce(app, readPairs(pipeSource), stdout, separator);
   await done.catch((error: unknown) => {
-    // Nobody reads on: other filters end by a signal then, of which Node keeps its programs.
+    // The reader closed the pipe. Node ignores SIGPIPE, so imitate its exit code.
     if ((error as NodeJS.ErrnoException).code === 'EPIPE') process.exit(brokenPipe);
-    // What an app throws is a fault of the world.
+    // An app's exception is a user error, not a bug in this program.
     refuse(placed(error));
   });
 }

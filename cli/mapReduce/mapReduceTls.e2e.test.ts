@@ -1,4 +1,4 @@
-/** Jobs between machines: TLS, tokens and names, and what is said where they do not fit. */
+/** Tests jobs over TLS, and the errors for wrong certificates, tokens and cluster names. */
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -20,7 +20,7 @@ function write(name: string, text: string): void {
   writeFileSync(path.join(folder, name), text);
 }
 
-/** Writes a certificate with its key, and answers the options that name them. */
+/** Writes a certificate and its key, and returns the options that refer to them. */
 function certified(name: string, { signer = ours, uris = [] as string[] } = {}): string[] {
   const { cert, key } = signer.issue({ uris });
   write(`${name}.pem`, cert);
@@ -43,7 +43,7 @@ beforeAll(async () => {
 afterAll(() => place.remove());
 
 describe('a cluster with TLS', () => {
-  it('runs a job of who has a certificate, with workers that have the token', async () => {
+  it('runs a job from a client with a certificate, on workers with the token', async () => {
     const token = ['--tls-ca=ca.pem', '--client-token-file=token'];
     const worker = place.run('mapreduce', 'worker', `--cluster=${address}`, ...token);
     await worker.printed(/Ctrl-C stops/u);
@@ -57,7 +57,7 @@ describe('a cluster with TLS', () => {
     expect(`${worker.stderr}${await worker.ended}`).toBe('0');
   });
 
-  it('has workers of a run of its own as well', async () => {
+  it('runs a job on workers that the submitter starts', async () => {
     const words = ['--app=wordCount', '--out=own', `--cluster=${address}`, '--workers=1'];
     const job = place.run('mapreduce', 'run', ...words, ...certified('client2'), 'grimm.txt');
     expect(`${job.stderr}${await job.ended}`).toBe('0');
@@ -68,7 +68,7 @@ describe('a cluster with TLS', () => {
     ['no certificate and no token', () => ['--tls-ca=ca.pem'], /certificate|token|refused/u],
     ['no TLS', () => [], /127\.0\.0\.1/u],
     [
-      'a certificate of somebody else',
+      'a certificate from another authority',
       () => certified('stranger', { signer: theirs }),
       /certificate/u,
     ],
@@ -77,20 +77,20 @@ describe('a cluster with TLS', () => {
       () => [...certified('lost'), '--cluster-name=north'],
       /cluster/u,
     ],
-    ['a token that is not there', () => ['--client-token-file=none'], /token cannot be read/u],
-    ['half a certificate', () => ['--tls-ca=ca.pem', '--tls-cert=s1.pem'], /--tls-key/u],
-  ])('refuses a client with %s, in one line', async (_, words, line) => {
+    ['a missing token file', () => ['--client-token-file=none'], /token cannot be read/u],
+    ['a certificate without its key', () => ['--tls-ca=ca.pem', '--tls-cert=s1.pem'], /--tls-key/u],
+  ])('rejects a client with %s, in one line', async (_, words, line) => {
     const run = place.run('mapreduce', 'status', `--cluster=${address}`, ...words());
     expect([1, 2]).toContain(await run.ended);
     expect(run.stderr).toMatch(/^raftchart: [^\n]+\n$/u);
     expect(run.stderr).toMatch(line);
   });
 
-  it.concurrent('has workers that cannot come in say why they wait', async () => {
+  it.concurrent('has rejected workers report why they are waiting', async () => {
     const wrong = ['--tls-ca=ca.pem', '--client-token-file=wrong'];
     const worker = place.run('mapreduce', 'worker', `--cluster=${address}`, ...wrong);
     await eventually(() => {
-      expect(worker.stderr).toMatch(/^raftchart: [^\n]*token[^\n]*; trying on\n$/u);
+      expect(worker.stderr).toMatch(/^raftchart: [^\n]*token[^\n]*; retrying\n$/u);
     });
   });
 });

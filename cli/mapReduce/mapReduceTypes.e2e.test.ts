@@ -1,4 +1,4 @@
-/** An app in TypeScript that imports more of it, as Node or a loader runs it. */
+/** Tests a TypeScript app with imports, run natively by Node or through a loader. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -11,7 +11,7 @@ const place = new Workplace();
 const inFolder = (name: string) => path.join(place.folder, name);
 const stripsTypes = Boolean((process.features as { typescript?: unknown }).typescript);
 
-/** What `--import tsx` is elsewhere. */
+/** A minimal stand-in for `--import tsx`. */
 const loader = `
   import { register } from 'node:module';
   register('./hooks.mjs', import.meta.url);
@@ -47,7 +47,7 @@ beforeAll(() => {
 });
 afterAll(() => place.remove());
 
-/** Answers the exit code, and what was said about it. */
+/** Runs the job and returns its exit code and standard error. */
 async function ran(nodeOptions: string, out: string) {
   const before = process.env['NODE_OPTIONS'];
   process.env['NODE_OPTIONS'] = nodeOptions;
@@ -59,14 +59,14 @@ async function ran(nodeOptions: string, out: string) {
 }
 
 describe('an app in TypeScript', () => {
-  it('runs, in its workers too, with what it imports', async () => {
+  it('runs in the workers, with its imports', async () => {
     const imported = pathToFileURL(inFolder('app/loader.mjs')).href;
     const { code, stderr } = await ran(stripsTypes ? '' : `--import ${imported}`, 'counts');
     expect(`${stderr}${code}`).toBe('0');
     expect(outputs(inFolder('counts'))).toEqual(['1 2', '2 1', '3 1', '4 1', '5 1']);
   });
 
-  it.skipIf(stripsTypes)('is refused with what can be done, where nobody runs it', async () => {
+  it.skipIf(stripsTypes)('is rejected with a remedy if Node cannot run it', async () => {
     const { code, stderr } = await ran('', 'none');
     expect(code).toBe(1);
     expect(stderr).toMatch(/does not run TypeScript \(.*lengths\.ts\): .*22\.18.*--import tsx/u);

@@ -1,4 +1,4 @@
-/** `raftchart mapreduce worker`: works for a running cluster, until Ctrl-C. */
+/** `raftchart mapreduce worker`: runs tasks for a cluster, until Ctrl-C. */
 import { oneLine } from '../../actors/oneLine.js';
 import { JobRefused } from '../../services/mapReduce/job/jobRefused.js';
 import { boardAt } from '../../services/mapReduce/mapReduceMachines.js';
@@ -9,14 +9,14 @@ import { StopSignals } from '../terminal/stopSignals.js';
 import { mapReduceClient } from './mapReduceClient.js';
 import type { WorkerOptions } from './mapReduceOrders.js';
 
-/** Answers when it was told to stop. Rejects with a `Refusal`. */
+/** Resolves after a stop signal. Rejects with a `Refusal`. */
 export async function mapReduceWorker(options: WorkerOptions): Promise<void> {
   const connection = mapReduceClient(options);
   const stop = new StopSignals();
   const { signal } = stop;
   console.log(`${options.workers} workers; Ctrl-C stops them`);
   void sayUnreached(connection, signal);
-  const onLost = (reason: string) => console.error(`a worker is replaced: ${oneLine(reason)}`);
+  const onLost = (reason: string) => console.error(`replacing a worker: ${oneLine(reason)}`);
   const { workers, memoryBytes } = options;
   try {
     await runWorkersAt(connection, { workers, memoryBytes, signal, onLost });
@@ -29,12 +29,12 @@ export async function mapReduceWorker(options: WorkerOptions): Promise<void> {
   }
 }
 
-/** Workers wait for a cluster that is not there; whoever has started them wants to know it. */
+/** Warns if the cluster is unreachable, because the workers would otherwise wait silently. */
 async function sayUnreached(connection: JobsConnection, signal: AbortSignal): Promise<void> {
   await boardAt(connection)
     .read()
     .catch((error: unknown) => {
       if (signal.aborted || error instanceof JobRefused) return;
-      console.error(`raftchart: ${(error as Error).message}; trying on`);
+      console.error(`raftchart: ${(error as Error).message}; retrying`);
     });
 }

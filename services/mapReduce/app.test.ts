@@ -5,16 +5,16 @@ const whole = { map: () => {}, reduce: () => 1 };
 
 describe('an app', () => {
   it.each([
-    [undefined, 'no function map'],
-    [{ ...whole, reduce: 1 }, 'no function reduce'],
-    [{ ...whole, combine: 1 }, 'its combine is no function'],
-    [{ ...whole, reads: 'words' }, "neither 'contents' nor 'lines'"],
-  ])('%o is none', (candidate, flaw) => {
+    [undefined, 'function named map'],
+    [{ ...whole, reduce: 1 }, 'function named reduce'],
+    [{ ...whole, combine: 1 }, 'combine is not a function'],
+    [{ ...whole, reads: 'words' }, "must be 'contents' or 'lines'"],
+  ])('%o is invalid', (candidate, flaw) => {
     expect(appFlaw(candidate)).toContain(flaw);
   });
 
   it.each([whole, { ...whole, reads: 'contents' }, { ...whole, reads: 'lines' }])(
-    '%o is one',
+    '%o is valid',
     (candidate) => {
       expect(appFlaw(candidate)).toBeUndefined();
     },
@@ -22,7 +22,7 @@ describe('an app', () => {
 });
 
 describe('the lines of a text', () => {
-  it('come without their ends, and the last one may have none', () => {
+  it('exclude line terminators, and the last one needs none', () => {
     expect([...linesOf('one\ntwo\r\n\nth\rree')]).toEqual(['one', 'two', '', 'th\rree']);
     expect([...linesOf('')]).toEqual([]);
     expect([...linesOf('\n')]).toEqual(['']);

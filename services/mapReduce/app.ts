@@ -1,12 +1,11 @@
 /**
- * The contract of an app: what a program brings so that its map and its reduce can run on many
- * workers, as often as is needed until each piece of the work has been done once.
+ * The interface of a MapReduce app: the map and reduce functions that workers run.
  *
- * Both must be pure: a worker that dies in the middle is followed by another one that begins again,
- * and the result must be the same.
+ * Both must be pure. A task may run more than once, for example after a worker dies, and every
+ * attempt must produce the same result.
  */
 
-/** What a value may be: it travels as JSON. */
+/** An intermediate value. Values are serialized as JSON. */
 export type Json =
   | string
   | number
@@ -15,81 +14,81 @@ export type Json =
   | readonly Json[]
   | { readonly [name: string]: Json };
 
-/** Hands on one pair. */
+/** Emits one intermediate key-value pair. */
 export type Emit<V extends Json> = (key: string, value: V) => void;
 
-/** Pairs that a map answers, instead of emitting them. */
+/** Pairs that a map function returns instead of emitting them. */
 export type Pairs<V extends Json> =
   | Iterable<readonly [string, V]>
   | AsyncIterable<readonly [string, V]>;
 
 /**
- * What stands behind the key on its line of the output, after a space; an empty text leaves the key
- * alone. Several make several lines, written as they are asked for, and undefined makes none.
+ * The result of reduce: the text that follows the key and a separator on the output line. An empty
+ * string writes the key alone. An iterable writes one line per item, lazily. Undefined writes none.
  */
 export type Output = string | number | undefined | Iterable<string | number>;
 
-/** What every app has besides its map. */
+/** The members of an app other than `map`. */
 interface AppParts<V extends Json> {
-  /** Is called once for each key, with all its values. They are streamed: read them once. */
+  /** Called once per key, with all its values. The values are streamed and can be read once. */
   reduce(key: string, values: Iterable<V>): Output | Promise<Output>;
-  /** Makes one value of two of the same key, so that less has to be written and sorted. */
+  /** The combiner: merges two values of one key on the map side, to reduce intermediate data. */
   combine?(one: V, other: V): V;
-  /** Which of `parts` outputs a key belongs to, from 0 on (a hash of the key). */
+  /** The partitioner: maps a key to an output from 0 to `parts - 1`. Default: a hash of the key. */
   partition?(key: string, parts: number): number;
-  /** The order of keys within an output: below 0 if `one` comes first (by UTF-16 code units). */
+  /** Orders the keys within an output, like a `sort` callback. Default: by UTF-16 code units. */
   compare?(one: string, other: string): number;
 }
 
-/** What a map may answer. */
+/** The return value of a map function. */
 export type MapAnswer<V extends Json> = Pairs<V> | void | Promise<Pairs<V> | void>;
 
-/** An app whose map is given its piece as one text. */
+/** An app whose map function receives its input split as one string. */
 export interface ContentsApp<V extends Json = any> extends AppParts<V> {
   readonly reads?: 'contents' | undefined;
   /**
-   * Is called once for each piece of the input: a whole file, or of a large one some whole lines.
-   * Emits pairs, or answers them.
+   * Called once per input split: a whole file, or a range of whole lines of a large file. Emits or
+   * returns pairs.
    */
   map(name: string, contents: string, emit: Emit<V>): MapAnswer<V>;
 }
 
-/** An app whose map reads lines: its piece is never in memory as a whole. */
+/** An app whose map function streams lines, so that a split need not fit in memory. */
 export interface LinesApp<V extends Json = any> extends AppParts<V> {
   readonly reads: 'lines';
   /**
-   * Is called once for each piece of the input, with its lines, without their ends. They are read
-   * as they are asked for, from the first one on each time, while the map is under way.
+   * Called once per input split, with its lines, without line terminators. The lines are read
+   * lazily, and only until the call ends. Each iteration starts at the first line.
    */
   map(name: string, lines: Iterable<string>, emit: Emit<V>): MapAnswer<V>;
 }
 
-/** A module exports these by name, or as one object by default. */
+/** A MapReduce app. Its module exports the members by name, or as one default object. */
 export type MapReduceApp<V extends Json = any> = ContentsApp<V> | LinesApp<V>;
 
-/** By name, what whoever starts a job wants of its app. */
+/** The named parameters that a job passes to its app. */
 export type Parameters = Readonly<Record<string, string>>;
 
-/** An app that is made anew for each job; a module exports it by default. */
+/** A factory that creates an app from a job's parameters. Must be the module's default export. */
 export type MakeApp<V extends Json = any> = (parameters: Parameters) => MapReduceApp<V>;
 
-/** What an app lacks, if it is none: one line. */
+/** Returns a one-line validation error, or undefined if the value is a valid app. */
 export function appFlaw(candidate: unknown): string | undefined {
   const app = candidate as Partial<Record<keyof ContentsApp, unknown>> | null | undefined;
   for (const name of ['map', 'reduce'] as const) {
-    if (typeof app?.[name] !== 'function') return `it exports no function ${name}`;
+    if (typeof app?.[name] !== 'function') return `it does not export a function named ${name}`;
   }
   if (![undefined, 'contents', 'lines'].includes(app?.reads as string | undefined)) {
-    return "its reads is neither 'contents' nor 'lines'";
+    return "`reads` must be 'contents' or 'lines'";
   }
   for (const name of ['combine', 'partition', 'compare'] as const) {
     const part = app?.[name];
-    if (part !== undefined && typeof part !== 'function') return `its ${name} is no function`;
+    if (part !== undefined && typeof part !== 'function') return `${name} is not a function`;
   }
   return undefined;
 }
 
-/** The lines of a text, without their ends, one after the other. */
+/** Yields the lines of a text, without line terminators. */
 export function* linesOf(contents: string): Generator<string> {
   for (let from = 0; from < contents.length; ) {
     const end = contents.indexOf('\n', from);

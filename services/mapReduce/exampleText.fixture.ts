@@ -1,15 +1,15 @@
-/** For tests: texts that are long enough to have something to count, the same each time. */
+/** Deterministic input texts for tests. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 const names = ['being_ernest', 'dorian', 'frankenstein', 'grimm', 'huckleberry', 'metamorphosis'];
-/** As many as the lab has. */
+/** Eight file names, as in the MIT 6.5840 MapReduce lab. */
 export const exampleNames = [...names, 'sherlock', 'tom_sawyer'].map((name) => `${name}.txt`);
 
-/** What each of them has where all of them have what the lab's have, 3,301,104 bytes. */
+/** The file size at which the total equals that of the lab's input: 3,301,104 bytes. */
 export const labBytesEach = 412_638;
 
-/** Writes the files into a folder; each has so many bytes, in whole lines. */
+/** Writes the files into a folder, each with `bytesEach` bytes of whole lines. */
 export function writeExampleTexts(folder: string, { bytesEach = 4_350 } = {}): void {
   let state = 1;
   const draw = (below: number) => {
@@ -17,7 +17,7 @@ export function writeExampleTexts(folder: string, { bytesEach = 4_350 } = {}): v
     return Math.floor((state / 2 ** 32) * below);
   };
   const letters = 'etaoinshrdlu';
-  // Some are frequent, and most are not.
+  // A skewed distribution: a few words are frequent and most are rare.
   const word = () => {
     const rank = Math.min(draw(400), draw(400));
     return [rank % 12, Math.floor(rank / 12) % 12, rank % 7].map((at) => letters[at]).join('');

@@ -1,6 +1,4 @@
-/**
- * For tests: jobs that are wrong in one way each, to see that the law of a job finds them.
- */
+/** Job statecharts with one injected bug each, to check that the job invariants detect them. */
 import { assign } from 'xstate';
 import { givenBack } from './job/givenBack.js';
 import { type Job, job } from './job/job.js';
@@ -15,7 +13,7 @@ function withActions(actions: Record<string, never>): Job {
   return job.provide({ actions: actions as never });
 }
 
-/** What each stage begins with. */
+/** The per-stage context at the start of a stage. */
 const fresh = {
   doneCount: 0,
   next: 0,
@@ -25,41 +23,41 @@ const fresh = {
   suspects: [],
 } as const;
 
-/** A job that takes failures as if it were another one. */
+/** A job that handles failures in a context altered by `alter`. */
 function failing(other: (context: JobContext, event: any) => JobContext): Job {
   return withActions({
     giveBack: change(({ context, event }) => givenBack(other(context, event), event)),
   });
 }
 
-/** By what is wrong, the job. */
+/** The faulty jobs, by description of the bug. */
 export const mapReduceMutants: Readonly<Record<string, Job>> = {
-  'a late task is not given out again': withActions({
+  'a timed-out task is not reassigned': withActions({
     takeBack: change(({ context }) => ({ ...takenBack(context), again: context.again })),
   }),
-  'what has come to nothing is not given out again': withActions({
+  'a failed task is not reassigned': withActions({
     giveBack: change(({ context, event }) => ({
       ...givenBack(context, event),
       again: context.again,
     })),
   }),
-  'what has come to nothing counts as done': withActions({
+  'a failed task counts as done': withActions({
     giveBack: change(({ context, event }) => completed(context, event.token)),
   }),
-  'an attempt stays when its task is done, and counts again': withActions({
+  'an attempt survives its completed task and counts again': withActions({
     complete: change(({ context, event }) => ({
       ...completed(context, event.token),
       attempts: context.attempts,
     })),
   }),
-  'a report counts for the task that follows': withActions({
+  'a report completes the next task': withActions({
     complete: change(({ context, event }) => {
       const { task } = context.attempts.find(({ token }) => token === event.token)!;
       const next = (task + 1) % context.tasks.length;
       return { ...completed(context, event.token), tasks: context.tasks.with(next, event.token) };
     }),
   }),
-  'tokens begin anew with each task': withActions({
+  'tokens are reused': withActions({
     giveOut: change(({ context, event }) => {
       const after = { ...context, ...givenOut(context, event.worker) };
       return { ...after, lastToken: after.lastToken % 2 };
@@ -68,39 +66,39 @@ export const mapReduceMutants: Readonly<Record<string, Job>> = {
   'reduces begin before the last map is done': job.provide({
     guards: { allDone: ({ context }) => context.doneCount >= Math.min(5, context.tasks.length) },
   }),
-  'outputs are those of the maps': withActions({
+  'the map outputs are published': withActions({
     beginPublishing: change(({ context }) => ({
       ...fresh,
       tasks: [0],
       reduces: context.maps.slice(0, context.tasks.length),
     })),
   }),
-  'a reduce forgets what maps it reads': withActions({
+  'a reduce reads the wrong map attempts': withActions({
     beginReducing: change(({ context }) => ({
       ...fresh,
       maps: context.tasks.map((_, task) => task + 1),
       tasks: Array.from({ length: context.plan!.reduceCount }, () => 0),
     })),
   }),
-  'a record is left out after one failure': failing((context, { token, record }) => {
+  'a record is skipped after one failure': failing((context, { token, record }) => {
     const attempt = context.attempts.find((one) => one.token === token);
     if (record === undefined || attempt === undefined) return context;
     const suspect = { task: attempt.task, from: record.from, to: record.to };
     return { ...context, suspects: [...context.suspects, suspect] };
   }),
-  'the record behind the bad one is left out': withActions({
+  'the record after the bad one is skipped': withActions({
     giveBack: change(({ context, event }) => {
       const { from, to } = event.record;
       return givenBack(context, { ...event, record: { from: to, to: 2 * to - from } });
     }),
   }),
-  'a task forgets what is left out when it goes out again': withActions({
+  'a reassigned task forgets its skipped records': withActions({
     giveOut: change(({ context, event }) => {
       const after = { ...context, ...givenOut(context, event.worker) };
       return { ...after, attempts: after.attempts.map((one) => ({ ...one, leftOut: 0 })) };
     }),
   }),
-  'records are left out although nobody has asked for it': failing((context) => ({
+  'records are skipped although skipping is off': failing((context) => ({
     ...context,
     plan: { ...context.plan!, isSkipping: true },
   })),

@@ -1,8 +1,8 @@
-/** For tests: what a job has left in its folder. */
+/** Reads a job's outputs in tests. */
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
-/** The lines of all outputs together, sorted. */
+/** Returns the lines of all outputs, sorted. */
 export function outputs(folder: string): string[] {
   const names = readdirSync(folder).filter((name) => name.startsWith('mr-out-'));
   const texts = names.map((name) => readFileSync(path.join(folder, name), 'utf8'));

@@ -1,9 +1,9 @@
-/** For tests: the same app without any workers, the way a beginner would write it. */
+/** A sequential reference implementation of MapReduce, for comparison in tests. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { type Json, linesOf, type MapReduceApp } from './app.js';
 
-/** The lines of all outputs together, sorted. */
+/** Returns the lines of all outputs, sorted. */
 export async function sequential(
   app: MapReduceApp,
   folder: string,

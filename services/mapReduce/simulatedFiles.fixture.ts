@@ -1,6 +1,6 @@
 /**
- * For tests: the input of a simulated job, with bad records in it, and its files. These are in a
- * memory that all workers see, and nothing of them is there before it is whole.
+ * The input and files of a simulated job, with injected bad records. Files are in memory that all
+ * workers share, and appear atomically.
  */
 import { type LinesApp, linesOf } from './app.js';
 import { type Assignment, RecordFailure } from './job/assignment.js';
@@ -14,22 +14,22 @@ const texts = ['a b\na c\na', 'b c\nd', 'a e', 'e\ne e\nf', 'g', 'a h\nh'];
 
 export const inputFiles = texts.map((text, number) => ({ name: `f${number}`, bytes: text.length }));
 
-/** A line at which a map comes to nothing, in one way or another. */
+/** An input line that makes the map function fail. */
 export interface BadRecord {
   readonly file: number;
   readonly line: number;
-  /** It throws; it ends its process; it throws, but only the first time. */
+  /** The map function throws, ends its process, or throws only the first time. */
   readonly kind: 'throws' | 'ends' | 'throwsOnce';
 }
 
-/** What a worker is told whose process has ended in the middle of a map. */
+/** Simulates a worker process that exits during a map task. */
 class ProcessEnded extends Error {}
 
 interface Line extends ByteRange {
   readonly text: string;
 }
 
-/** All of it is ASCII. */
+/** The texts are ASCII, so string offsets are byte offsets. */
 function linesIn(file: number): Line[] {
   let to = 0;
   return [...linesOf(texts[file]!)].map((text) => {
@@ -39,7 +39,7 @@ function linesIn(file: number): Line[] {
   });
 }
 
-/** Where bad records can be. */
+/** All positions at which a bad record can be injected. */
 export const inputPlaces = [...texts.keys()].flatMap((file) =>
   [...linesIn(file).keys()].map((line) => ({ file, line })),
 );
@@ -48,14 +48,14 @@ function lineOf({ file, line }: BadRecord): Line {
   return linesIn(file)[line]!;
 }
 
-/** Where the records are that can be no part of any result. */
+/** The locations of the records that always fail. */
 export function fatalPlaces(bad: readonly BadRecord[]): string[] {
   const fatal = bad.filter(({ kind }) => kind !== 'throwsOnce');
   const places = fatal.map((one) => placeText({ name: `f${one.file}`, ...lineOf(one) }));
   return [...new Set(places)].sort();
 }
 
-/** Lines as the sequential program has them, of all but some records. */
+/** The expected output lines, computed sequentially without the given records. */
 export function oracle(without: readonly string[] = []): string[] {
   const counts = new Map<string, number>();
   for (const file of texts.keys()) {
@@ -87,12 +87,12 @@ export class SimulatedFiles {
     this.#bad = bad;
   }
 
-  /** Does a task. Throws at a bad record: a {@link RecordFailure} where that one is known. */
+  /** Runs a task. Throws at a bad record: a {@link RecordFailure} if the record is identified. */
   perform(assignment: Assignment): void {
     this[assignment.stage](assignment);
   }
 
-  /** The lines of all outputs together, sorted. */
+  /** Returns the lines of all outputs, sorted. */
   published(): string[] {
     return [...this.#published.values()].flatMap((text) => text.split('\n').slice(0, -1)).sort();
   }
@@ -104,7 +104,7 @@ export class SimulatedFiles {
     try {
       void countWords.map(`f${task}`, this.#lines(task, leftOut, record), buffer.add);
     } catch (error) {
-      // Where a process ends, the record is known if somebody had reason to note it.
+      // After a process exit, the record is known only if the attempt was tracking records.
       const isKnown = isCareful || !(error instanceof ProcessEnded);
       throw isKnown ? new RecordFailure(error, record.range!) : error;
     }
@@ -137,18 +137,18 @@ export class SimulatedFiles {
     record.letGo();
   }
 
-  /** What a map would do at such a line. */
+  /** Fails if the line is a bad record. */
   #meet(file: number, line: Line): void {
     for (const bad of this.#bad) {
       if (bad.file !== file || lineOf(bad).from !== line.from || this.#thrown.has(bad)) continue;
       if (bad.kind === 'ends') throw new ProcessEnded('the process has ended');
       if (bad.kind === 'throwsOnce') this.#thrown.add(bad);
-      throw new Error(`what is ${line.text}?`);
+      throw new Error(`bad line: ${line.text}`);
     }
   }
 }
 
 function there<T>(found: T | undefined): T {
-  if (found === undefined) throw new Error('a file that counts is not there');
+  if (found === undefined) throw new Error('a file of a winning attempt is missing');
   return found;
 }

@@ -1,6 +1,5 @@
 /**
- * For tests: a job in the world of the simulator. Its workers die, stand still, come back late and
- * say things twice, and there are records that no map can stand.
+ * Runs a job in the simulator, with workers that die, stall and report twice, and with bad records.
  */
 import { createActor, type SnapshotFrom } from 'xstate';
 import type { FaultWindow } from '../../sim/faults/fault.js';
@@ -20,9 +19,9 @@ import {
 } from './simulatedFiles.fixture.js';
 import { workOn } from './worker.js';
 
-/** What befalls a worker, and when, virtual ms. */
+/** A fault of one worker, at a virtual time in ms. */
 export type Mishap =
-  /** It is gone, and another one comes soon after, which knows nothing of it. */
+  /** The worker dies, and a fresh one replaces it soon after. */
   | { readonly kind: 'dies'; readonly worker: number; readonly at: number }
   | {
       readonly kind: 'stands';
@@ -30,16 +29,16 @@ export type Mishap =
       readonly at: number;
       readonly dur: number;
     }
-  /** It tells again all that it has told. */
+  /** The worker repeats all its earlier reports. */
   | { readonly kind: 'repeats'; readonly worker: number; readonly at: number };
 
 export interface JobSchedule {
   readonly seed: number;
   readonly windows: readonly FaultWindow[];
   readonly mishaps: readonly Mishap[];
-  /** How long each attempt takes, virtual ms, in turn. */
+  /** The durations of successive attempts, in virtual ms. The list is used cyclically. */
   readonly workMs: readonly number[];
-  /** Records at which a map comes to nothing, and whether they are to be left out. */
+  /** Records that make the map function fail. `isSkipping` says whether to skip them. */
   readonly bad?: readonly BadRecord[];
   readonly isSkipping?: boolean;
 }
@@ -47,23 +46,23 @@ export interface JobSchedule {
 export interface SimulatedEnd {
   readonly state: SnapshotFrom<Job>['value'];
   readonly context: JobContext;
-  /** What was published, lines of all outputs together, sorted. */
+  /** The lines of all published outputs, sorted. */
   readonly lines: readonly string[];
-  /** By stage, how many attempts were done to the end. */
+  /** The number of attempts that ran to completion, by stage. */
   readonly done: Readonly<Record<Assignment['stage'], number>>;
-  /** A task for which first one attempt counted and then another. */
+  /** Tasks whose winning attempt changed, which must never happen. */
   readonly changed: readonly string[];
-  /** When whoever submitted it saw it come to each of its states, virtual ms, in their order. */
+  /** Each state that the submitter observed, with the virtual time in ms, in order. */
   readonly since: readonly (readonly [SnapshotFrom<Job>['value'], number])[];
 }
 
 const workerCount = 3;
 const taskTimeoutMs = 1_000;
 const reduceCount = 3;
-/** More than a worker that is lost by chance can ever use up. */
+/** High enough that random worker faults never exhaust it. */
 const attemptsMax = 12;
 
-/** What is wrong with how a job has ended: one line. */
+/** Checks the invariants of a finished job. Returns a one-line violation, if any. */
 export function jobFlaw(
   { state, context, lines, changed }: SimulatedEnd,
   { bad = [], isSkipping = false }: Pick<JobSchedule, 'bad' | 'isSkipping'> = {},
@@ -75,15 +74,15 @@ export function jobFlaw(
   const skipped = context.skipped.map(({ task, from, to }) =>
     placeText({ name: inputFiles[task]!.name, from, to }),
   );
-  if (skipped.sort().join() !== fatal.join()) return `left out are ${skipped.join()}`;
-  if (changed.length > 0) return `what counted has changed: ${changed.join()}`;
+  if (skipped.sort().join() !== fatal.join()) return `the skipped records are ${skipped.join()}`;
+  if (changed.length > 0) return `a winning attempt changed: ${changed.join()}`;
   const { maps, reduces, tasks } = context;
   const counted = new Set([...maps, ...reduces, ...tasks]);
   const wanted = inputFiles.length + reduceCount + 1;
   return counted.size === wanted ? undefined : `${counted.size} attempts count, not ${wanted}`;
 }
 
-/** The last attempt may have come to nothing by chance, and then it names its whole piece. */
+/** Only the file name is checked: the last attempt may have failed without naming a record. */
 function failureFlaw(
   state: SimulatedEnd['state'],
   { failure, skipped }: JobContext,
@@ -91,13 +90,13 @@ function failureFlaw(
   fatal: readonly string[],
 ): string | undefined {
   if (state !== 'failed') return `the job is ${state}`;
-  if (lines.length > 0 || skipped.length > 0) return 'something is left of it, or left out';
+  if (lines.length > 0 || skipped.length > 0) return 'a failed job has outputs or skipped records';
   const names = fatal.map((place) => place.replace(/.* of/u, ' of'));
   const isNamed = names.some((name) => failure?.includes(name));
-  return isNamed ? undefined : `it says ${failure}`;
+  return isNamed ? undefined : `unexpected failure message: ${failure}`;
 }
 
-/** Plays a job to its end, or for so many virtual ms. */
+/** Runs a job until it ends, or for `untilMs` of virtual time. */
 export async function simulateJob(
   { seed, windows, mishaps, workMs, bad = [], isSkipping = false }: JobSchedule,
   { untilMs = 60_000, machine = job }: { untilMs?: number; machine?: typeof job } = {},
@@ -149,13 +148,13 @@ export async function simulateJob(
   return { state, context, lines: files.published(), done, changed, since };
 }
 
-/** Once; nobody waits for the answer. */
+/** Sends an event once, without waiting for the result. */
 function tell(program: Program, event: JobEvent): void {
   const job = program.logic<Job>('job');
   job.execute(event).catch(() => {});
 }
 
-/** Says it until it is known to have been heard. */
+/** Sends an event, retrying until it is acknowledged. */
 async function insist(program: Program, event: JobEvent): Promise<void> {
   for (;;) {
     const answer = await program
@@ -166,7 +165,7 @@ async function insist(program: Program, event: JobEvent): Promise<void> {
   }
 }
 
-/** All that is seen of a job; and whether what counted once has stayed so. */
+/** Records a job's states, and any change of a task's winning attempt. */
 function watch(owner: Program, nowMs: () => number) {
   const actor = createActor(owner.logic<Job>('job'));
   const changed: string[] = [];

@@ -1,10 +1,10 @@
-/** Watches a job, or the board, from anywhere. */
+/** Subscribes to the state of a replicated job or board. */
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
 /**
- * Calls `take` with the state as it is, and after each change, until it is told to stop; and `fail`
- * where it has ended for so long that its end is no longer known.
+ * Calls `onSnapshot` with the current state and after each change. Calls `onError` if the actor
+ * finished so long ago that its final state was removed. Returns the function that unsubscribes.
  */
 export function watchState<T extends AnyStateMachine>(
   logic: ReplicatedLogic<T>,

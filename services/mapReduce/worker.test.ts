@@ -10,7 +10,7 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.stop());
 
-it('a reason that is too long for a command is told all the same, in part', async () => {
+it('truncates a failure reason that is too long for a command', async () => {
   const job = jobAt(cluster, 'one');
   await job.execute({ type: 'submit', plan: examplePlan({ files: 1, attemptsMax: 1 }) });
   const perform = () => Promise.reject(new Error('x'.repeat(9_000_000)));
@@ -19,7 +19,7 @@ it('a reason that is too long for a command is told all the same, in part', asyn
   expect(end?.context.failure).toMatch(/: x{500}$/u);
 });
 
-it('whoever is to stop waits for nothing', async () => {
+it('does not wait once the signal has aborted', async () => {
   const signal = AbortSignal.abort();
   await until(jobAt(cluster, 'one'), () => false, { signal, ms: 2 ** 31 - 1 });
   expect(

@@ -1,8 +1,8 @@
 /**
- * What a worker does all day, whatever its work is: asks for a task, does it, says so.
+ * The worker loop, independent of how tasks are run: request a task, run it, report the result.
  *
- * It may stop, be cut off or be slow at any point. A report of work that somebody else has done
- * meanwhile is passed over; a task of which nothing is heard goes to another worker.
+ * A worker may stop, be partitioned or be slow at any point. The job ignores a report for a task
+ * that another worker has completed, and reassigns a task whose report does not arrive.
  */
 import type { AnyStateMachine, SnapshotFrom } from 'xstate';
 import { RaftError } from '../../actors/raftError.js';
@@ -17,19 +17,19 @@ import { watchState } from './watchState.js';
 
 export interface WorkerOptions {
   readonly job: ReplicatedLogic<Job>;
-  /** A name that no other worker has, nor an earlier run of this one. */
+  /** A name that is unique among all workers, including earlier runs of this one. */
   readonly worker: string;
   readonly perform: Perform;
-  /** Stops the worker between two tasks, and its waiting at once. */
+  /** Stops the worker after its current task, and ends any wait immediately. */
   readonly signal?: AbortSignal | undefined;
-  /** The machine's. */
+  /** Defaults to the system clock. */
   readonly clock?: Clock | undefined;
 }
 
-/** Who was not reached is asked again after so long; who has had nothing asks again, ms. */
+/** The retry delay after a failed request, and the poll interval of an idle worker, in ms. */
 const pauses = { againMs: 200, lookMs: 5_000 } as const;
 
-/** Works until the job has ended, and answers how; or undefined once the signal has aborted. */
+/** Runs tasks until the job ends. Returns its final snapshot, or undefined if aborted. */
 export async function workOn(options: WorkerOptions): Promise<JobSnapshot | undefined> {
   for (;;) {
     const snapshot = await workOnce(options);
@@ -38,7 +38,7 @@ export async function workOn(options: WorkerOptions): Promise<JobSnapshot | unde
   }
 }
 
-/** Does a task, if there is one. Answers the job after it, or undefined once the signal aborted. */
+/** Runs one task, if any is available. Returns the job's snapshot, or undefined if aborted. */
 export async function workOnce(options: WorkerOptions): Promise<JobSnapshot | undefined> {
   const { worker, perform } = options;
   const snapshot = await tell(options, { type: 'ask', worker });
@@ -54,13 +54,13 @@ export async function workOnce(options: WorkerOptions): Promise<JobSnapshot | un
 }
 
 function failedWith(token: number, error: unknown): JobEvent {
-  // Long ones are cut in any case, and what is too large would be refused for ever.
+  // Truncate before sending, because an oversized command would be rejected forever.
   const reason = reasonOf(error).slice(0, reasonLengthMax);
   const failed = { type: 'failed', token, reason } as const;
   return error instanceof RecordFailure ? { ...failed, record: error.record } : failed;
 }
 
-/** What the job has given to this worker. */
+/** Returns the task that the job has assigned to a worker, if any. */
 export function assignmentOf(
   { value, context }: { readonly value: JobSnapshot['value']; readonly context: JobContext },
   worker: string,
@@ -76,8 +76,8 @@ export function assignmentOf(
 }
 
 /**
- * Sends an event until it is known to have come. Answers the job after it, also where that has
- * ended and takes no more events; undefined once the signal has aborted.
+ * Sends an event, retrying until it is acknowledged or the job has ended. Returns the job's
+ * snapshot, or undefined if aborted.
  */
 async function tell(options: WorkerOptions, event: JobEvent): Promise<JobSnapshot | undefined> {
   const { job, signal } = options;
@@ -90,7 +90,7 @@ async function tell(options: WorkerOptions, event: JobEvent): Promise<JobSnapsho
       if (!(error instanceof RaftError)) throw error;
       if (error.code === 'RAFT_STOPPED' || error.code === 'RAFT_VERSION') throw error;
     }
-    // It may be over; then it takes no event.
+    // The job may have ended, in which case it accepts no events.
     const now = await job.read({ signal }).catch(() => undefined);
     if (now !== undefined && now.status !== 'active') return now;
     await pause(options, pauses.againMs);
@@ -98,7 +98,7 @@ async function tell(options: WorkerOptions, event: JobEvent): Promise<JobSnapsho
   return undefined;
 }
 
-/** Waits for so long, or until the signal aborts, or until what `begin` begins ends it. */
+/** Waits until `ms` have passed, the signal aborts, or `subscribe`'s callback is called. */
 function pause(
   { clock = systemClock(), signal }: Pick<WorkerOptions, 'clock' | 'signal'>,
   ms: number,
@@ -117,7 +117,7 @@ function pause(
   });
 }
 
-/** Waits until there may be something to do for a job, or it has ended; for so long at most. */
+/** Waits up to `ms` for a job to have an available task, or to end. */
 export function idle(
   { job, ...options }: Pick<WorkerOptions, 'job' | 'clock' | 'signal'>,
   ms: number = pauses.lookMs,
@@ -126,7 +126,7 @@ export function idle(
   return until(job, isOver, { ...options, ms });
 }
 
-/** Waits until a state is like that, for so long at most. */
+/** Waits up to `ms` for a replicated actor's state to satisfy `predicate`. */
 export async function until<T extends AnyStateMachine>(
   logic: ReplicatedLogic<T>,
   isSo: (snapshot: SnapshotFrom<T>) => boolean,

@@ -1,10 +1,10 @@
-/** The lines that a regular expression matches, with their files; its parameter is `pattern`. */
+/** Finds the lines that match the regular expression in the parameter `pattern`, by file. */
 import type { MakeApp } from '../app.js';
 
 export const grep: MakeApp<string> = ({ pattern, ...others }) => {
   const [other] = Object.keys(others);
-  if (other !== undefined) throw new Error(`its parameter is pattern, and not ${other}`);
-  if (pattern === undefined) throw new Error('grep wants to know what for: --set pattern=...');
+  if (other !== undefined) throw new Error(`unknown parameter ${other}; expected pattern`);
+  if (pattern === undefined) throw new Error('grep needs a pattern: --set pattern=...');
   const wanted = new RegExp(pattern, 'u');
   return {
     reads: 'lines',

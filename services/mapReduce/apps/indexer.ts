@@ -1,4 +1,4 @@
-/** For each word, the files that it occurs in: how many, and which. */
+/** For each word, lists the number and the names of the files that contain it. */
 import type { MapReduceApp } from '../app.js';
 import { wordsOf } from './words.js';
 

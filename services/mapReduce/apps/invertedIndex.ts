@@ -1,11 +1,11 @@
-/** For each word, the places where it occurs: file, and the words around its first occurrence. */
+/** An inverted index: for each word and file, the count and a snippet of the first occurrence. */
 import type { MapReduceApp } from '../app.js';
 import { wordsOf } from './words.js';
 
-/** Characters of a snippet on each side of its word. */
+/** The number of characters in a snippet on each side of the word. */
 const aroundMax = 24;
 
-/** Of one file. */
+/** The occurrences of a word in one file. */
 interface Place {
   readonly [field: string]: string | number;
   readonly name: string;

@@ -1,10 +1,10 @@
 /**
- * Sorts lines, by their code units. Each output has the lines that begin in its share of the
- * characters, so that the outputs one after the other are sorted as well.
+ * Sorts lines by UTF-16 code units. Lines are range-partitioned by their first character, so the
+ * concatenated outputs are sorted too.
  */
 import type { MapReduceApp } from '../app.js';
 
-/** Beyond the first bytes there are few texts; all of them are in the last output. */
+/** Only ASCII is spread over the partitions. All other lines go to the last one. */
 const characters = 128;
 
 export const sort: MapReduceApp<number> = {

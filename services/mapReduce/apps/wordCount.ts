@@ -1,12 +1,12 @@
-/** Word count, as the lab and every tutorial have it: how often each word occurs. */
+/** Counts the occurrences of each word. */
 import type { MapReduceApp } from '../app.js';
 import { WordTable } from './wordTable.js';
 
-/** Of the map at hand. It stays, and with it what has been compiled for it. */
+/** Reused by all map calls, so that V8 keeps its optimized code. */
 const table = new WordTable();
 
 export const wordCount: MapReduceApp<number> = {
-  // Not lines, although they would do: to cut and decode each of them takes half as long again.
+  // Reads whole contents, because splitting and decoding lines is about 50 % slower.
   map(_, contents, emit) {
     table.clear();
     table.addAll(contents);

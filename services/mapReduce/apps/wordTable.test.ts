@@ -14,7 +14,7 @@ function counted(text: string): Record<string, number> {
 describe('a table of words', () => {
   it('counts the words that a text has', () => {
     const plain = ['a', 'b', 'Z', 'ä', 'ж', '漢', ' ', '\n', '1', "'", ''];
-    // Beyond the basic plane: two letters, and none; and halves that may come together, or not.
+    // Astral characters (two letters, one emoji), and surrogates that may or may not pair up.
     const marks = ['\u0301', '\u200d'];
     const unit = fc.constantFrom(...plain, ...marks, '𝐀', '𠀀', '😀', '\ud835', '\udc00');
     fc.assert(
@@ -27,23 +27,20 @@ describe('a table of words', () => {
     );
   });
 
-  it.each(['a', 'ж', 'क', '𝐀'])(
-    'goes on with a word of %j where a part of the text ends',
-    (one) => {
-      for (const before of [16_382, 16_383, 16_384, 32_767]) {
-        const spaces = ' '.repeat(before);
-        expect(counted(`${spaces}${one.repeat(3)} b ${one.repeat(3)}`)).toEqual({
-          [one.repeat(3)]: 2,
-          b: 1,
-        });
-      }
-      const long = one.repeat(50_000);
-      expect(counted(`b ${long}`)).toEqual({ b: 1, [long]: 1 });
-      expect(counted(`${long} b ${long}`)).toEqual({ b: 1, [long]: 2 });
-    },
-  );
+  it.each(['a', 'ж', 'क', '𝐀'])('continues a word of %j across a chunk boundary', (one) => {
+    for (const before of [16_382, 16_383, 16_384, 32_767]) {
+      const spaces = ' '.repeat(before);
+      expect(counted(`${spaces}${one.repeat(3)} b ${one.repeat(3)}`)).toEqual({
+        [one.repeat(3)]: 2,
+        b: 1,
+      });
+    }
+    const long = one.repeat(50_000);
+    expect(counted(`b ${long}`)).toEqual({ b: 1, [long]: 1 });
+    expect(counted(`${long} b ${long}`)).toEqual({ b: 1, [long]: 2 });
+  });
 
-  it('begins anew when it is told to', () => {
+  it('is empty after clear', () => {
     const table = new WordTable();
     const told: [string, number][] = [];
     for (const text of ['a b a', 'b c']) {
@@ -59,7 +56,7 @@ describe('a table of words', () => {
     ]);
   });
 
-  it('tells words with the same hash apart', () => {
+  it('distinguishes words with the same hash', () => {
     // 31 * 'A' + 'a' is 31 * 'B' + 'B'.
     expect(counted('Aa BB Aa')).toEqual({ Aa: 2, BB: 1 });
   });

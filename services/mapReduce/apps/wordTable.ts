@@ -1,23 +1,22 @@
 /**
- * Counts the words of a text without making a text of each occurrence, which is what most of the
- * time goes to otherwise. It is looked at as UTF-8, in which a letter is mostly one byte, and each
- * word is kept as such: to find it again takes a few bytes of memory that lie side by side.
+ * A hash table that counts words without allocating a string per occurrence, which would dominate
+ * the run time. It scans and stores UTF-8, so a lookup touches a few contiguous bytes.
  */
 import { wordsIn } from './words.js';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** So much is looked at at a time, bytes; more where a word is longer than that. */
+/** The number of bytes scanned at a time. The buffer grows for longer words. */
 const partLength = 16 * 1024;
-/** Stands after each word. */
+/** Terminates each stored word. */
 const lineEnd = 10;
-/** What is known of a word: its hash, where it begins, and how often it has come. */
+/** The layout of an entry: the word's hash, its offset in the word buffer, and its count. */
 const [hashAt, fromAt, countAt, factCount] = [0, 1, 2, 3];
 
-/** What a character is: a letter begins a word, and what goes with one is in the middle of it. */
+/** Character classes. A letter starts a word; a mark or joiner can only continue one. */
 const [other, letter, joined] = [0, 1, 2];
-/** Of the first code points. */
+/** The character classes of the code points below 0x3000. */
 let kinds: Uint8Array | undefined;
 
 function kindTable(): Uint8Array {
@@ -31,25 +30,27 @@ function kindOf(code: number): number {
 }
 
 export class WordTable {
-  /** What is looked at: the beginning of a word, if one was not over, and what follows it. */
+  /** The scan buffer: an unfinished word from the previous chunk, followed by new text. */
   #text = new Uint8Array(partLength);
-  /** All words, each with a line end. */
+  /** The bytes of all words, each followed by a newline. */
   #words = new Uint8Array(2 ** 16);
   #wordsLength = 0;
-  /** By place: the first word is at 1. */
+  /** The entries, indexed from 1. */
   #facts = new Int32Array(factCount * 2 ** 12);
   #count = 0;
-  /** Open addressing: the place of a word, or 0; half of it at most is in use. */
+  /** Open addressing: an entry index, or 0 for a free slot. The load factor is at most 0.5. */
   #slots = new Int32Array(2 ** 12);
 
-  /** As if nothing had come; what it has grown to, it keeps. */
+  /** Empties the table but keeps its capacity. */
   clear(): void {
     this.#slots.fill(0);
     this.#count = 0;
     this.#wordsLength = 0;
   }
 
-  /** The words that have come, and how often; one may come more than once, and counts together. */
+  /**
+   * Reports words and their counts. A word may be reported more than once, and its counts add up.
+   */
   forEach(tell: (word: string, count: number) => void): void {
     const runs = decoder.decode(this.#words.subarray(0, this.#wordsLength)).split('\n');
     for (let place = 1; place <= this.#count; place++) {
@@ -65,7 +66,7 @@ export class WordTable {
     for (let at = 0; at < text.length; ) {
       if (this.#text.length < 2 * held) this.#text = doubled(this.#text);
       const room = this.#text.subarray(held);
-      // Half a character at the end would take three bytes, for which there is no room: it waits.
+      // A surrogate cut off at the end needs three bytes, which do not fit, so it is not read yet.
       const part = text.slice(at, at + room.length);
       const { read, written } = encoder.encodeInto(part, room);
       at += read;
@@ -73,7 +74,7 @@ export class WordTable {
     }
   }
 
-  /** Answers how much there is of a word that may go on: that stands where the next part begins. */
+  /** Counts the buffered words. Moves an unfinished one to the front and returns its length. */
   #look(length: number, isLast: boolean): number {
     const text = this.#text;
     const kindOfByte = kinds!;
@@ -84,7 +85,7 @@ export class WordTable {
       const byte = text[at]!;
       let kind = kindOfByte[byte];
       if (byte >= 0x80) {
-        // The bytes after the first one of a character are of its kind.
+        // Continuation bytes have the class of their leading byte.
         if (byte >= 0xc0) wide = wideKind(text, at);
         kind = wide;
       }
@@ -121,7 +122,7 @@ export class WordTable {
     if (2 * this.#count > last) this.#grow();
   }
 
-  /** Whether the word that begins there is this piece of the text. */
+  /** Whether the stored word at `begin` equals the scanned bytes from `from` to `to`. */
   #isAt(begin: number, from: number, to: number): boolean {
     const text = this.#text;
     const words = this.#words;
@@ -154,7 +155,7 @@ export class WordTable {
   }
 }
 
-/** Of the character that begins there with one of several bytes. */
+/** The class of the multi-byte character that starts at `offset`. */
 function wideKind(text: Uint8Array, at: number): number {
   const [first, second, third, fourth] = [text[at]!, text[at + 1]!, text[at + 2]!, text[at + 3]!];
   const low = second & 0x3f;

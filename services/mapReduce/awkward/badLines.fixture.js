@@ -1,6 +1,6 @@
 /**
- * For tests: an app that counts lines, with some that it does not stand: at one it throws, at one
- * it ends its process, and at one it kills it.
+ * A test app that counts lines and fails on three of them: it throws, exits its process, or kills
+ * its process with SIGKILL.
  */
 import process from 'node:process';
 

@@ -1,6 +1,6 @@
 /**
- * For tests: an app of whose calls a third ends the process, and a third takes up to ten seconds,
- * unless its parameter `calm` is set.
+ * A test app in which a third of the calls exit the process and another third take up to ten
+ * seconds, unless the parameter `calm` is set.
  */
 import process from 'node:process';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-/** For tests: an app some of whose reduces take three seconds. */
+/** A test app in which some reduce calls take three seconds. */
 import { setTimeout as pause } from 'node:timers/promises';
 
 export default function earlyExit() {

@@ -1,4 +1,4 @@
-/** For tests: an app that counts how often its map was called, by files that it leaves. */
+/** A test app that counts its map calls, by creating a file for each. */
 import { randomUUID } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';

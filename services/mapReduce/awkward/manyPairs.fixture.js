@@ -1,6 +1,6 @@
 /**
- * Its map makes many megabytes of pairs out of a line that says how many, and its reduce tells what
- * its process, which has been at the map too, has had of memory at most.
+ * A test app whose input says how many megabytes of pairs to emit. Its reduce function reports the
+ * peak memory of the worker process, which has also run the map task.
  */
 import process from 'node:process';
 

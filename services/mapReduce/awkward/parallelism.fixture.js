@@ -1,6 +1,6 @@
 /**
- * For tests: an app whose map or reduce, as its parameter `of` says, takes a second, and tells how
- * many were at it at the time.
+ * A test app whose map or reduce function (parameter `of`) takes a second and reports how many
+ * workers were running it concurrently.
  */
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 const startedMs = Math.round(performance.timeOrigin);
 
-/** Each shows itself by a file in `folder`, for as long as it takes. */
+/** Each running call marks itself with a file in `folder`. */
 async function countAtOnce(folder) {
   const own = `${folder}/at-work-${process.pid}`;
   writeFileSync(own, '');

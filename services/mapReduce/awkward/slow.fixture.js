@@ -1,7 +1,6 @@
 /**
- * For tests: word count whose every map takes so many ms as its parameter `ms` says; that of the
- * last file does not end before there is a file at its parameter `gate`, and no reduce before there
- * is one at `reduceGate`.
+ * A word count for tests, whose map calls each take `ms` milliseconds. The last file's map call
+ * waits until the file `gate` exists, and all reduce calls wait for the file `reduceGate`.
  */
 import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';

@@ -15,7 +15,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(inFolder, { recursive: true, force: true }));
 
-/** Does the task, and `meanwhile` while it is done. */
+/** Runs a task whose only work is to call `meanwhile`. */
 function done(stage: Assignment['stage'], meanwhile = () => {}): Promise<void> {
   const plan = { ...examplePlan(), inFolder, files: [{ name: 'f0', bytes: 4 }] };
   const assignment = { stage, task: 0, token: 1, plan, maps: [], reduces: [] };
@@ -23,20 +23,20 @@ function done(stage: Assignment['stage'], meanwhile = () => {}): Promise<void> {
 }
 
 describe('a map', () => {
-  it('is done where its file is as it was', async () => {
+  it('succeeds if its file is unchanged', async () => {
     await expect(done('mapping')).resolves.toBeUndefined();
   });
 
-  it('is done where something was added to its file', async () => {
+  it('succeeds if its file was appended to', async () => {
     await expect(done('mapping', () => appendFileSync(file, 'more'))).resolves.toBeUndefined();
   });
 
-  it('fails where its file is gone, or goes', async () => {
+  it('fails if its file is deleted during or before the task', async () => {
     await expect(done('mapping', () => rmSync(file))).rejects.toThrow('the input f0 is gone');
     await expect(done('mapping')).rejects.toThrow('the input f0 is gone');
   });
 
-  it('fails where its file is shorter, or becomes so', async () => {
+  it('fails if its file is truncated during or before the task', async () => {
     const line = 'the input f0 has become shorter: it has 3 bytes, and had 4';
     await expect(done('mapping', () => truncateSync(file, 3))).rejects.toThrow(line);
     await expect(done('mapping')).rejects.toThrow(line);
@@ -44,7 +44,7 @@ describe('a map', () => {
 });
 
 describe('a reduce', () => {
-  it('does not look at the input, which has been read', async () => {
+  it('does not check the input files', async () => {
     rmSync(file);
     await expect(done('reducing')).resolves.toBeUndefined();
   });

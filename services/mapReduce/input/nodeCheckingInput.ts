@@ -1,13 +1,13 @@
 /**
- * Whether the input is still what was submitted. A file that has lost lines would silently be a job
- * without them, so its tasks fail; what was added to a file since then is not read.
+ * Detects input files that were deleted or truncated after submission, which would silently drop
+ * lines from the job. Appending to a file is allowed.
  */
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Assignment, Perform } from '../job/assignment.js';
 import { fileOf, type InputFile } from '../job/jobPlan.js';
 
-/** Does the same, and rejects where the file of a map is gone or shorter, before it or after. */
+/** Wraps `perform` to check a map task's input files before and after the task. */
 export function checkingInput(perform: Perform): Perform {
   return async (assignment) => {
     assertWhole(assignment);

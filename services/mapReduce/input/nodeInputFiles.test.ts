@@ -19,7 +19,7 @@ const written = (name: string, text: string | Uint8Array) => {
 };
 
 describe('the input of a job', () => {
-  it('is each file by itself, where there are few', async () => {
+  it('keeps a few files separate', async () => {
     const names = [written('a', 'four'), written('b', '')];
     expect(await inputFiles(names, { splitBytes })).toEqual([
       { name: names[0], bytes: 4 },
@@ -27,7 +27,7 @@ describe('the input of a job', () => {
     ]);
   });
 
-  it('is all that is in a folder, but for what is hidden', async () => {
+  it('includes all non-hidden files of a folder', async () => {
     const names = [written('a', ''), written('b/c', '')];
     written('.hidden', '');
     expect(await inputFiles([folder], { splitBytes })).toEqual(
@@ -38,14 +38,14 @@ describe('the input of a job', () => {
     await expect(empty).rejects.toThrow('has no files in it');
   });
 
-  it('is one task of a file that is packed or encoded, however long', async () => {
+  it('makes one task of a compressed or encoded file of any size', async () => {
     const name = written('a', Buffer.from(`\ufeff${'x'.repeat(splitBytes)}`, 'utf16le'));
     const part = { name, bytes: 2 * splitBytes + 2, isEncoded: true };
     const wanted = [{ name: `${name} (decoded)`, bytes: splitBytes, parts: [part] }];
     expect(await inputFiles([name], { splitBytes })).toEqual(wanted);
   });
 
-  it('is several small files a task, where there are many, and each of them once', async () => {
+  it('combines many small files into fewer tasks, each file exactly once', async () => {
     const names = Array.from({ length: 320 }, (_, at) => written(`f${at}`, `${at}`));
     names.push(written('large', 'x'.repeat(3 * splitBytes)));
     const files = await inputFiles(names, { splitBytes });

@@ -1,6 +1,6 @@
 /**
- * The input of a job, out of what a person names: files, folders, and standard input. Files that
- * have to be unpacked or decoded are mapped as a whole, and of many small ones several at a time.
+ * Resolves a job's input arguments (files, folders, standard input) into the files of its plan.
+ * Compressed and non-UTF-8 files are not split, and many small files are combined into fewer tasks.
  */
 import { randomUUID } from 'node:crypto';
 import {
@@ -25,19 +25,19 @@ import { JobRefused } from '../job/jobRefused.js';
 import { ownWorkers } from '../node/nodeWorkerCount.js';
 import { formOf, signBytes } from './nodePlainBytes.js';
 
-/** More files than that share tasks, each of which takes longer than a small file does. */
+/** With more files than this, files share tasks, because the per-task overhead would dominate. */
 const ownTaskMax = 100;
-/** Small files are so many tasks together, or more where there are many processors. */
+/** Small files are combined into about this many tasks, or more with many processors. */
 const sharedTasksMin = 16;
-/** All names are part of the replicated state, characters. */
+/** The maximum total length of the file names, which are part of the replicated state. */
 const namesLengthMax = 400_000;
 
 interface InputOptions extends Pick<JobPlan, 'splitBytes' | 'encoding'> {
-  /** Ends the reading of what comes once only. */
+  /** Aborts the reading of standard input or a pipe. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** `-` is standard input. Throws {@link JobRefused} for what cannot be read. */
+/** Lists the input files. `-` is standard input. Throws {@link JobRefused} for unreadable input. */
 export async function inputFiles(
   names: readonly string[],
   { splitBytes, encoding, signal }: InputOptions,
@@ -46,19 +46,19 @@ export async function inputFiles(
   for (const name of names) parts.push(...(await partsOf(name, encoding, signal)));
   const length = parts.reduce((sum, { name }) => sum + name.length, 0);
   if (length > namesLengthMax) {
-    const remedy = `and ${namesLengthMax} may be: put the files together, or run several jobs`;
+    const remedy = `but the limit is ${namesLengthMax}: concatenate the files, or run several jobs`;
     throw new JobRefused(`the names of the files have ${length} characters, ${remedy}`);
   }
   const countMax = parts.length > ownTaskMax ? Math.ceil(parts.length / sharedTasks()) : 1;
   return grouped(parts, countMax, splitBytes);
 }
 
-/** Workers that are done sooner take more of them. */
+/** Several tasks per worker, so that faster workers can take more. */
 function sharedTasks(): number {
   return Math.max(sharedTasksMin, 4 * ownWorkers());
 }
 
-/** Large files stay alone, and are cut into pieces if they can be. */
+/** Packs consecutive small files into one input file each. Large files stay separate. */
 function grouped(parts: readonly InputPart[], countMax: number, splitBytes: number): InputFile[] {
   const groups: InputPart[][] = [];
   let bytes = 0;
@@ -80,7 +80,7 @@ function fileOfParts(parts: readonly InputPart[], splitBytes: number): InputFile
   const [first, ...others] = parts as readonly [InputPart, ...InputPart[]];
   if (others.length === 0 && first.isEncoded !== true) return first;
   const bytes = parts.reduce((sum, part) => sum + Math.max(1, part.bytes), 0);
-  // No file has this name: a worker of a version that knows no parts says so, and reads nothing.
+  // Use a name that no file has, so that an older worker without `parts` support fails visibly.
   const name = others.length === 0 ? `${first.name} (decoded)` : namesText(first, others.length);
   return { name, bytes: Math.min(bytes, splitBytes), parts };
 }
@@ -89,7 +89,7 @@ function namesText({ name }: InputPart, others: number): string {
   return `${name} and ${others} more file${others === 1 ? '' : 's'}`;
 }
 
-/** A file, or all that are in a folder, but for hidden ones. */
+/** Resolves one argument: a file, a pipe, or all non-hidden files in a folder. */
 async function partsOf(
   name: string,
   encoding: string | undefined,
@@ -102,7 +102,7 @@ async function partsOf(
     return [partOf(name, await kept(name, createReadStream(name), signal), encoding)];
   }
   if (!stats.isDirectory()) {
-    throw new JobRefused(`the input ${name} is no file: name files, or folders`);
+    throw new JobRefused(`the input ${name} is neither a file nor a folder`);
   }
   const found = filesIn(name);
   if (found.length === 0) throw new JobRefused(`the input ${name} has no files in it`);
@@ -127,7 +127,7 @@ function statsOf(name: string): Stats {
   });
 }
 
-/** Looks at its first bytes. */
+/** Describes a file, detecting compression and encoding from its first bytes. */
 function partOf(name: string, file: string, encoding: string | undefined): InputPart {
   const bytes = statsOf(file).size;
   const isNamed = encoding !== undefined && !/^utf-?8$/iu.test(encoding);
@@ -150,7 +150,7 @@ function firstBytes(file: string): Uint8Array {
   }
 }
 
-/** What comes once only is kept in a file, for as long as this process is there. */
+/** Copies a stream to a temporary file, which is removed when this process exits. */
 async function kept(
   name: string,
   input: NodeJS.ReadableStream,

@@ -2,7 +2,7 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { plainBytes } from './nodePlainBytes.js';
 
-/** In pieces of so many bytes, as they may come. */
+/** Feeds the bytes in chunks of the given size. */
 async function textOf(bytes: Uint8Array, pieceBytes: number, encoding?: string): Promise<string> {
   async function* pieces() {
     for (let at = 0; at < bytes.length; at += pieceBytes) yield bytes.subarray(at, at + pieceBytes);
@@ -19,22 +19,22 @@ describe('input as bytes of UTF-8', () => {
     ['UTF-8', Buffer.from('ä b\n'), 'ä b\n'],
     ['nothing', Buffer.alloc(0), ''],
     ['UTF-16', utf16, 'ä b\n'],
-    ['UTF-16 of the other order', Buffer.from(utf16).swap16(), 'ä b\n'],
+    ['big-endian UTF-16', Buffer.from(utf16).swap16(), 'ä b\n'],
     ['gzip', gzipSync('ä b\n'), 'ä b\n'],
-    ['several packed one after the other', Buffer.concat([gzipSync('a'), gzipSync('b')]), 'ab'],
-    ['packed UTF-16', gzipSync(utf16), 'ä b\n'],
-    ['the encoding that is named', Buffer.from('ä b\n', 'latin1'), 'ä b\n', 'latin1'],
-    ['marked otherwise than it is named', utf16, 'ä b\n', 'latin1'],
-  ])('is read of %s', async (_, bytes, text, encoding) => {
+    ['concatenated gzip members', Buffer.concat([gzipSync('a'), gzipSync('b')]), 'ab'],
+    ['compressed UTF-16', gzipSync(utf16), 'ä b\n'],
+    ['an explicit encoding', Buffer.from('ä b\n', 'latin1'), 'ä b\n', 'latin1'],
+    ['a byte-order mark that overrides the explicit encoding', utf16, 'ä b\n', 'latin1'],
+  ])('is read from %s', async (_, bytes, text, encoding) => {
     for (const pieceBytes of [1, 3, 1_000]) {
       expect(await textOf(bytes, pieceBytes, encoding)).toBe(text);
     }
   });
 
-  it('names what it cannot read', async () => {
+  it('names the file in errors', async () => {
     const packed = gzipSync('a b\n');
-    await expect(textOf(packed.subarray(0, -4), 1_000)).rejects.toThrow('f is damaged as gzip');
+    await expect(textOf(packed.subarray(0, -4), 1_000)).rejects.toThrow('f is not valid gzip');
     await expect(textOf(Buffer.from([0xff]), 1_000, 'ascii')).resolves.toBe('ÿ');
-    await expect(textOf(Buffer.from([0x81]), 1_000, 'shift_jis')).rejects.toThrow('f is no shift');
+    await expect(textOf(Buffer.from([0x81]), 1_000, 'shift_jis')).rejects.toThrow('f is not valid shift');
   });
 });

@@ -1,6 +1,6 @@
 /**
- * Input as people have it, as bytes of UTF-8: unpacked where its first bytes say that it is packed,
- * and from UTF-16 where they say that, or from the encoding that somebody has named.
+ * Converts input to plain UTF-8. Compression and UTF-16 are detected from the first bytes; other
+ * encodings must be given by name.
  */
 import { pipeline, type Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
@@ -9,23 +9,23 @@ import { type MarkedEncoding, markedEncoding } from '../../../actors/textEncodin
 
 type Bytes = AsyncIterable<Uint8Array>;
 
-/** So many of the first bytes say what it is. */
+/** The number of leading bytes needed to detect the format. */
 export const signBytes = 4;
 
-/** How input is packed, by its first bytes. */
+/** The supported compression formats and their magic numbers. */
 const packings = [
   { name: 'gzip', sign: [0x1f, 0x8b], unpack: () => zlib.createGunzip() },
   { name: 'zstd', sign: [0x28, 0xb5, 0x2f, 0xfd], unpack: createZstd },
 ] as const;
 
-/** From Node 22.15 on. */
+/** Requires Node 22.15 or later. */
 function createZstd(): zlib.Gunzip {
   const { createZstdDecompress } = zlib as { createZstdDecompress?: () => zlib.Gunzip };
   if (createZstdDecompress !== undefined) return createZstdDecompress();
   throw new Error(`Node ${process.version} cannot read zstd: unpack it first, with unzstd`);
 }
 
-/** How it is packed, or encoded otherwise than UTF-8, by its first bytes. */
+/** Detects compression or a non-UTF-8 byte-order mark. Returns undefined for plain input. */
 export function formOf(first: Uint8Array): string | undefined {
   const packing = packings.find(({ sign }) => sign.every((byte, at) => first[at] === byte));
   return packing?.name ?? otherEncoding(first);
@@ -36,7 +36,7 @@ function otherEncoding(first: Uint8Array): MarkedEncoding | undefined {
   return marked === 'utf-8' ? undefined : marked;
 }
 
-/** Rejects where it is not what it says that it is, with its name. */
+/** Yields the input as UTF-8. Rejects, naming the input, if it is corrupt or wrongly encoded. */
 export async function* plainBytes(
   input: Bytes,
   { name, encoding }: { readonly name: string; readonly encoding?: string | undefined },
@@ -50,7 +50,7 @@ export async function* plainBytes(
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException;
       if (code === undefined || !/^(?:Z|ERR_Z)/u.test(code)) throw cause;
-      throw new Error(`${name} is damaged as ${packing.name}: ${message}`, { cause });
+      throw new Error(`${name} is not valid ${packing.name}: ${message}`, { cause });
     }
     return;
   }
@@ -65,14 +65,14 @@ async function* decoded(input: Bytes, encoding: string, name: string): AsyncGene
     try {
       return Buffer.from(decoder.decode(bytes, { stream: bytes !== undefined }));
     } catch (cause) {
-      throw new Error(`${name} is no ${encoding}: give its encoding (--encoding)`, { cause });
+      throw new Error(`${name} is not valid ${encoding}: specify its encoding (--encoding)`, { cause });
     }
   };
   for await (const bytes of input) yield decode(bytes);
   yield decode();
 }
 
-/** The first bytes, and all of them. */
+/** Reads the first bytes without consuming them: `all` still yields the whole input. */
 async function begun(input: Bytes): Promise<{ readonly first: Uint8Array; readonly all: Bytes }> {
   const rest = input[Symbol.asyncIterator]();
   let first: Uint8Array = new Uint8Array();

@@ -1,20 +1,20 @@
-/** Whether input is UTF-8, as it has to be: what is not would silently become other characters. */
+/** Validates input as UTF-8, because decoding would silently replace invalid bytes. */
 import { isUtf8 } from 'node:buffer';
 
-/** What a decoder puts where there is no character; it may stand in a text, too. */
+/** The character that a decoder substitutes for invalid bytes. Valid text may contain it too. */
 const replacement = '\ufffd';
 
 /**
- * Throws where bytes are no UTF-8, with their file and the place in it; `text` is what they were
- * decoded to, and `from` is where they begin.
+ * Throws, naming the file and offset, if `bytes` is not valid UTF-8. `text` is their decoded form
+ * and `from` is their offset in the file.
  */
 export function assertUtf8(text: string, bytes: Uint8Array, name: string, from: number): void {
   if (!text.includes(replacement) || isUtf8(bytes)) return;
-  const remedy = 'give its encoding (--encoding latin1, for one)';
-  throw new Error(`${name} is no UTF-8 from byte ${from + flawAt(text, bytes)} on: ${remedy}`);
+  const remedy = 'specify its encoding (for example --encoding latin1)';
+  throw new Error(`${name} is not valid UTF-8 at byte ${from + flawAt(text, bytes)}: ${remedy}`);
 }
 
-/** The first byte that is no part of a character. */
+/** The offset of the first invalid byte. */
 function flawAt(text: string, bytes: Uint8Array): number {
   for (let at = text.indexOf(replacement); ; at = text.indexOf(replacement, at + 1)) {
     const offset = Buffer.byteLength(text.slice(0, at));
@@ -23,7 +23,7 @@ function flawAt(text: string, bytes: Uint8Array): number {
   }
 }
 
-/** A text without the mark that Windows puts before it. */
+/** Removes a leading byte-order mark. */
 export function withoutMark(text: string): string {
   return text.startsWith('\ufeff') ? text.slice(1) : text;
 }

@@ -1,28 +1,30 @@
-/** A task as whoever does it gets it, and how it tells that it has come to nothing. */
+/** A task as a worker receives it, and how the worker reports a failure. */
 import type { Stage } from './jobContext.js';
 import type { ByteRange, JobPlan } from './jobPlan.js';
 
-/** A task, with all that is needed to do it. */
+/** A task, with everything that a worker needs to run it. */
 export interface Assignment {
   readonly stage: Stage;
   readonly task: number;
-  /** Names the files of this attempt. */
+  /** Identifies this attempt, and is part of the names of its files. */
   readonly token: number;
   readonly plan: JobPlan;
-  /** By map task, whose attempt counts: there for reduces. */
+  /** The winning attempt's token for each map task. Used by reduce tasks. */
   readonly maps: readonly number[];
-  /** By reduce task, whose attempt counts: there for the publication. */
+  /** The winning attempt's token for each reduce task. Used by the publish task. */
   readonly reduces: readonly number[];
-  /** Records of this task that are to be left out, in no order. */
+  /** The records that this attempt must skip, in no particular order. */
   readonly leftOut: readonly ByteRange[];
-  /** An attempt at it has come to nothing before: it is worth knowing where the next one is. */
+  /**
+   * An earlier attempt failed, so the worker should track its current record in case of a crash.
+   */
   readonly isCareful: boolean;
 }
 
-/** Does a task. Its answer promises that all of it is on disk; its rejection is reported. */
+/** Runs a task. Must resolve only when all output is durable. A rejection fails the attempt. */
 export type Perform = (assignment: Assignment) => Promise<void>;
 
-/** A task is rejected with this by who knows at which record of its piece it came to nothing. */
+/** A task failure that is attributed to one input record. */
 export class RecordFailure extends Error {
   readonly record: ByteRange;
 
@@ -33,7 +35,7 @@ export class RecordFailure extends Error {
   }
 }
 
-/** What was thrown, as people are told. */
+/** The message of a thrown value. */
 export function reasonOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }

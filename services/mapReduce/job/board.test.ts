@@ -3,7 +3,7 @@ import { createActor } from 'xstate';
 import { board } from './board.js';
 
 describe('the board', () => {
-  it('has each job once, in the order in which they were posted, until it is removed', () => {
+  it('lists each job once, in posting order, until it is removed', () => {
     const actor = createActor(board).start();
     for (const job of ['a', 'b', 'a', 'c']) actor.send({ type: 'post', job });
     expect(actor.getSnapshot().context.jobs).toEqual(['a', 'b', 'c']);

@@ -1,10 +1,8 @@
-/**
- * The board: where workers see which jobs there are. One instance of it is enough for a cluster.
- */
+/** The board: the cluster's queue of unfinished jobs, which workers watch. */
 import { assign, setup } from 'xstate';
 
 export interface BoardContext {
-  /** The names of jobs that have not ended, in the order in which they were posted. */
+  /** The names of the unfinished jobs, in submission order. */
   readonly jobs: readonly string[];
 }
 
@@ -12,16 +10,17 @@ export type BoardEvent =
   | { readonly type: 'post'; readonly job: string }
   | { readonly type: 'remove'; readonly job: string };
 
-/** So many jobs may wait; more are refused. */
+/** The maximum number of jobs on the board. */
 export const jobsMax = 1_000;
 
-/** Names of jobs; posting and removing twice is the same as once. */
+/** The statechart of the job queue. Posting and removing a job are idempotent. */
 export const board = setup({
   types: { context: {} as BoardContext, events: {} as BoardEvent },
   actions: {
     post: assign(({ context: { jobs }, event }) => {
       if (jobs.includes(event.job)) return { jobs };
-      if (jobs.length >= jobsMax) throw new Error(`${jobsMax} jobs wait already: try again later`);
+      if (jobs.length >= jobsMax)
+        throw new Error(`${jobsMax} jobs are already queued: try again later`);
       return { jobs: [...jobs, event.job] };
     }),
     remove: assign(({ context: { jobs }, event }) => ({

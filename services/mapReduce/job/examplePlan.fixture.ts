@@ -1,7 +1,7 @@
-/** For tests: plans of jobs, with files that are not there. */
+/** Job plans for tests. Their input files do not exist. */
 import { type JobPlan, planDefaults } from './jobPlan.js';
 
-/** So many files of one byte, unless told otherwise. */
+/** A plan with `files` input files of one byte each, and the given overrides. */
 export function examplePlan({
   files = 3,
   ...rest

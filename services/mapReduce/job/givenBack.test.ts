@@ -1,4 +1,4 @@
-/** What becomes of tasks that come to nothing, and of the records that are to blame. */
+/** Tests retries of failed tasks and the skipping of bad records. */
 import { describe, expect, it } from 'vitest';
 import { assignmentOf } from '../worker.js';
 import { skippedMax } from './givenBack.js';
@@ -9,7 +9,7 @@ const first = { from: 0, to: 10 };
 const second = { from: 10, to: 20 };
 
 class Failing extends Stage {
-  /** An attempt comes to nothing, at this record. */
+  /** Fails the worker's next attempt at the given record. */
   fail(record?: ByteRange, worker = 'one'): void {
     const token = this.ask(worker)!;
     this.send({ type: 'failed', token, reason: 'no good', record });
@@ -25,13 +25,13 @@ class Failing extends Stage {
   }
 }
 
-/** With one file of 100 bytes. */
+/** A job with skipping enabled and one file of 100 bytes. */
 function skipping(plan: ConstructorParameters<typeof Stage>[0] = {}): Failing {
   return new Failing({ files: 1, bytes: 100, isSkipping: true, ...plan });
 }
 
-describe('a record at which a map comes to nothing', () => {
-  it('is left out when that was more than one attempt, and not before', () => {
+describe('a record on which a map task fails', () => {
+  it('is skipped after the second failure, and not before', () => {
     const job = skipping();
     job.fail(first);
     expect(job.skipped).toEqual([]);
@@ -42,7 +42,7 @@ describe('a record at which a map comes to nothing', () => {
     expect(job.now.context.skipped[0]!.reason).toBe('no good');
   });
 
-  it('is not blamed for what came to nothing at another one, or somewhere', () => {
+  it('is not skipped for failures on other or unknown records', () => {
     const job = skipping();
     job.fail(first);
     job.fail(second);
@@ -50,7 +50,7 @@ describe('a record at which a map comes to nothing', () => {
     expect(job.skipped).toEqual([]);
   });
 
-  it('is not blamed by who knows no such record', () => {
+  it('is ignored if the reported range is invalid', () => {
     const job = skipping();
     for (const _ of [1, 2, 3]) {
       job.fail({ from: 100, to: 110 });
@@ -60,7 +60,7 @@ describe('a record at which a map comes to nothing', () => {
     expect(job.skipped).toEqual([]);
   });
 
-  it('is one of its task, and not of another one at the same place', () => {
+  it('is distinct from a record at the same offset in another task', () => {
     const job = skipping({ files: 2 });
     const tokens = [job.ask('one')!, job.ask('other')!];
     for (const token of tokens) job.send({ type: 'failed', token, reason: '', record: first });
@@ -68,7 +68,7 @@ describe('a record at which a map comes to nothing', () => {
     expect(job.skipped).toEqual([]);
   });
 
-  it('lets its task begin to count its failures anew', () => {
+  it('resets the failure count of its task when skipped', () => {
     const job = skipping({ attemptsMax: 3 });
     for (const record of [first, first, second, undefined]) job.fail(record);
     expect(job.now.value).toBe('mapping');
@@ -77,20 +77,20 @@ describe('a record at which a map comes to nothing', () => {
     expect(job.skipped).toEqual([{ task: 0, from: 0, to: 100 }]);
   });
 
-  it('is given its second attempt, however few there may be', () => {
+  it('gets a second attempt even if the limit is one', () => {
     const job = skipping({ attemptsMax: 1 });
     job.fail(first);
     job.fail(first);
     expect(job.skipped).toEqual([{ task: 0, ...first }]);
   });
 
-  it('is found where the first attempt left no trace, if there may be two', () => {
+  it('is found with a limit of two even if the first failure named no record', () => {
     const job = skipping({ attemptsMax: 2 });
     for (const record of [undefined, first, first]) job.fail(record);
     expect(job.skipped).toEqual([{ task: 0, ...first }]);
   });
 
-  it('is left out once, though somebody else is at it still', () => {
+  it('is skipped once, even if a late attempt fails on it again', () => {
     const job = skipping({ attemptsMax: 3, taskTimeoutMs: 10 });
     const late = job.ask('slow')!;
     job.after(10);
@@ -100,7 +100,7 @@ describe('a record at which a map comes to nothing', () => {
     expect(job.now.context.failures).toEqual({ 0: 0 });
   });
 
-  it('is not called left out where an attempt that had it counts', () => {
+  it('is not reported as skipped if the winning attempt processed it', () => {
     const job = skipping({ taskTimeoutMs: 10 });
     job.fail(second);
     job.fail(second);
@@ -113,7 +113,7 @@ describe('a record at which a map comes to nothing', () => {
     expect(job.skipped).toEqual([{ task: 0, ...second }]);
   });
 
-  it('is forgotten where its task has been done all the same', () => {
+  it('is no longer suspect once its task succeeds', () => {
     const job = skipping();
     job.fail(first);
     job.report(job.ask('one'));
@@ -121,33 +121,33 @@ describe('a record at which a map comes to nothing', () => {
     expect(job.now.value).toBe('reducing');
   });
 
-  it('is not left out unless that is asked for, but named', () => {
+  it('is named in the failure if skipping is off', () => {
     const job = skipping({ isSkipping: false, attemptsMax: 3 });
     for (const record of [undefined, first, first]) job.fail(record);
     expect(job.now.value).toBe('failed');
     expect(job.skipped).toEqual([]);
     expect(job.now.context.failure).toBe(
-      'map task 0 came to nothing 3 times; the last time at bytes 0 to 10 of f0: no good',
+      'map task 0 failed 3 times; the last time at bytes 0 to 10 of f0: no good',
     );
   });
 
-  it('is none of a reduce', () => {
+  it('is never blamed for a reduce failure', () => {
     const job = skipping({ attemptsMax: 2 });
     job.report(job.ask('one'));
     for (const _ of [1, 2]) job.fail(first);
     expect(job.now.context.failure).toBe(
-      'reduce task 0 came to nothing 2 times; the last time: no good',
+      'reduce task 0 failed 2 times; the last time: no good',
     );
   });
 
-  it('goes with its piece, where that is left out', () => {
+  it('is subsumed when its whole split is skipped', () => {
     const job = skipping({ attemptsMax: 2 });
     for (const record of [first, first, undefined, undefined]) job.fail(record);
     expect(job.skipped).toEqual([{ task: 0, from: 0, to: 100 }]);
     expect(job.now.context).toMatchObject({ maps: [-1], suspects: [] });
   });
 
-  it('ends the job where there are too many', () => {
+  it('fails the job when too many are skipped', () => {
     const job = skipping({ bytes: skippedMax + 1 });
     for (let from = 0; from <= skippedMax; from++) {
       expect(job.now.value).toBe('mapping');
@@ -155,13 +155,13 @@ describe('a record at which a map comes to nothing', () => {
     }
     expect(job.now.value).toBe('failed');
     expect(job.now.context.failure).toBe(
-      '1000 records are left out already, and bytes 1000 to 1001 of f0 would be one more: no good',
+      '1000 records are already skipped, and bytes 1000 to 1001 of f0 would be one more: no good',
     );
   });
 });
 
 describe('an attempt', () => {
-  it('is careful only after another one at its task has come to nothing', () => {
+  it('tracks records only after an earlier attempt at its task has failed', () => {
     const job = skipping({ files: 2, isSkipping: false });
     expect(job.given().isCareful).toBe(false);
     job.fail();

@@ -1,32 +1,31 @@
 /**
- * What becomes of a task at which an attempt has come to nothing: it goes out again, until that is
- * once too often.
+ * Handles failed attempts: the task is retried up to the attempt limit.
  *
- * Bad records are left out, where that is asked for, as the MapReduce paper has it (§4.4): when
- * more than one attempt has come to nothing at the same record. Only if none is known to be at
- * fault, the whole piece is left out in the end.
+ * If skipping is enabled, a record is skipped once two attempts have failed on it, as in the
+ * MapReduce paper (§4.6). A map task that exhausts its attempts without a culprit record is skipped
+ * as a whole.
  */
 import type { EventOf, JobContext, Skipped, TaskRecord } from './jobContext.js';
 import { type ByteRange, placeText, splitOf } from './jobPlan.js';
 import { settled, skippedToken } from './jobTasks.js';
 
-/** So many records, and pieces, of a job are left out; with one more it fails. */
+/** The maximum number of skipped records and splits per job. One more fails the job. */
 export const skippedMax = 1_000;
 /**
- * Where a record is known, its task goes out so often, however few attempts there may be: the end
- * of a process leaves no trace before somebody looks, and then it takes two.
+ * The minimum attempt limit once a failing record is known. The first crash of a process does not
+ * identify its record, and skipping takes two more failures.
  */
 const attemptsAtRecord = 3;
-/** Reasons come from programs of others. */
+/** Failure reasons come from user code, so they are truncated to this length. */
 export const reasonLengthMax = 500;
 
-/** Why an attempt came to nothing, and at which record of its task, if that is known. */
+/** The reason for a failed attempt, and the record that caused it, if known. */
 interface Failure {
   readonly reason: string;
   readonly record: TaskRecord | undefined;
 }
 
-/** An attempt came to nothing; its task goes out again, unless that was once too often. */
+/** Records a failed attempt, and requeues its task unless the attempt limit is reached. */
 export function givenBack(before: JobContext, event: EventOf<'failed'>): JobContext {
   const attempt = before.attempts.find(({ token }) => token === event.token)!;
   const { task, isLate } = attempt;
@@ -35,16 +34,16 @@ export function givenBack(before: JobContext, event: EventOf<'failed'>): JobCont
   const context = {
     ...before,
     attempts: before.attempts.filter((one) => one !== attempt),
-    // One that was late is there already, or others are at it.
+    // A timed-out attempt's task has already been requeued.
     again: isLate ? before.again : [...before.again, task],
   };
-  // It began before that was left out, and tells nothing new.
+  // The attempt started before this record was skipped, so its failure is not counted.
   if (record !== undefined && context.skipped.some((one) => isSame(one, record))) return context;
   if (context.plan!.isSkipping && record !== undefined) return suspected(context, record, failure);
   return counted(context, task, failure);
 }
 
-/** What is no record of this task is nobody's fault. */
+/** Returns the reported record, or undefined if it is not within this map task's split. */
 function recordOf(
   { plan, maps }: JobContext,
   task: number,
@@ -59,12 +58,12 @@ function recordOf(
     : undefined;
 }
 
-/** No two begin at the same place. */
+/** Records are identified by their task and start offset. */
 function isSame(one: TaskRecord, other: TaskRecord): boolean {
   return one.task === other.task && one.from === other.from;
 }
 
-/** The first time it may be chance; the second time the record is left out. */
+/** Marks a record as suspect after its first failure, and skips it after the second. */
 function suspected(context: JobContext, record: TaskRecord, failure: Failure): JobContext {
   const { suspects, failures } = context;
   const others = suspects.filter((one) => !isSame(one, record));
@@ -75,7 +74,7 @@ function suspected(context: JobContext, record: TaskRecord, failure: Failure): J
   return leftOut({ ...context, suspects: others, failures: afresh }, { ...failure, ...record });
 }
 
-/** The task goes out again, unless that was once too often. */
+/** Counts a failure. At the attempt limit, skips the task's split or fails the job. */
 function counted(context: JobContext, task: number, failure: Failure): JobContext {
   const { plan, maps, failures } = context;
   const { attemptsMax, isSkipping } = plan!;
@@ -86,9 +85,9 @@ function counted(context: JobContext, task: number, failure: Failure): JobContex
   if (count < (isKnown ? Math.max(attemptsAtRecord, attemptsMax) : attemptsMax)) return after;
   if (!isSkipping || !isMapping) return { ...after, failure: failureText(after, task, failure) };
   const piece = { ...splitOf(plan!, task), task, reason: failure.reason };
-  // Its records go with it.
+  // The skipped split subsumes its skipped records.
   const skipped = context.skipped.filter((one) => one.task !== task);
-  // No attempt has this token: nothing is read of this piece.
+  // No attempt has this token, so reduce tasks read nothing from this map task.
   return leftOut({ ...after, ...settled(after, task, skippedToken), skipped }, piece);
 }
 
@@ -98,15 +97,15 @@ function leftOut(context: JobContext, { task, from, to, reason }: Skipped): JobC
     return { ...context, skipped: [...skipped, { task, from, to, reason }] };
   }
   const place = placeText({ ...splitOf(context.plan!, task), from, to });
-  const failure = `${skippedMax} records are left out already, and ${place} would be one more`;
+  const failure = `${skippedMax} records are already skipped, and ${place} would be one more`;
   return { ...context, failure: `${failure}: ${reason}` };
 }
 
 function failureText(context: JobContext, task: number, failure: Failure): string {
   const { plan, maps, reduces } = context;
   const { reason, record } = failure;
-  const times = `came to nothing ${plan!.attemptsMax} times; the last time`;
-  if (reduces.length > 0) return `to put the outputs into their places ${times}: ${reason}`;
+  const times = `failed ${plan!.attemptsMax} times; the last time`;
+  if (reduces.length > 0) return `publishing the outputs ${times}: ${reason}`;
   if (maps.length > 0) return `reduce task ${task} ${times}: ${reason}`;
   const piece = splitOf(plan!, task);
   if (record !== undefined) {

@@ -1,4 +1,4 @@
-/** The job as the lab tells it, a sentence for each transition. */
+/** Tests the transitions of the job statechart. */
 import { describe, expect, it } from 'vitest';
 import { Stage } from './jobStage.fixture.js';
 
@@ -12,19 +12,19 @@ describe('a job', () => {
     expect(stage.now.status).toBe('done');
   });
 
-  it('gives each worker a task of its own, under a token of its own', () => {
+  it('assigns each worker a different task and token', () => {
     const stage = new Stage({ files: 2 });
     const tokens = [stage.ask('one'), stage.ask('other'), stage.ask('third')];
     expect(tokens).toEqual([1, 2, undefined]);
     expect(stage.now.context.attempts.map(({ task }) => task)).toEqual([0, 1]);
   });
 
-  it('gives nothing more to who asks twice', () => {
+  it('assigns no second task to a worker that asks twice', () => {
     const stage = new Stage({ files: 2 });
     expect([stage.ask('one'), stage.ask('one')]).toEqual([1, 1]);
   });
 
-  it('waits with reduces until the last map is done', () => {
+  it('starts no reduce task until the last map task is done', () => {
     const stage = new Stage({ files: 2 });
     const [first, last] = [stage.ask('one'), stage.ask('other')];
     stage.report(first);
@@ -33,7 +33,7 @@ describe('a job', () => {
     expect(stage.ask('one')).toBe(3);
   });
 
-  it('knows for reduces whose map counts', () => {
+  it('records the winning attempt of each map task', () => {
     const stage = new Stage({ files: 2 });
     const [first, second] = [stage.ask('one'), stage.ask('other')];
     stage.report(second);
@@ -41,7 +41,7 @@ describe('a job', () => {
     expect(stage.now.context.maps).toEqual([1, 2]);
   });
 
-  it('gives a task out again when its worker is silent for too long', () => {
+  it('reassigns a task after its timeout', () => {
     const stage = new Stage({ files: 1, taskTimeoutMs: 10_000 });
     stage.ask('silent');
     stage.after(9_999);
@@ -51,7 +51,7 @@ describe('a job', () => {
     expect(stage.now.context.reissues).toBe(1);
   });
 
-  it('lets each task have its whole time, whenever others began', () => {
+  it('times each attempt from its own start', () => {
     const stage = new Stage({ files: 2, taskTimeoutMs: 10_000 });
     stage.ask('one');
     stage.after(6_000);
@@ -62,7 +62,7 @@ describe('a job', () => {
     expect(stage.now.context.attempts.map(({ isLate }) => isLate)).toEqual([true, true]);
   });
 
-  it('gives out what nobody is at before what is new, and what is only late after it', () => {
+  it('assigns failed tasks first, then new ones, then timed-out ones', () => {
     const stage = new Stage({ files: 4, taskTimeoutMs: 10 });
     stage.ask('slow');
     stage.after(10);
@@ -72,7 +72,7 @@ describe('a job', () => {
     expect(given.map(({ task }) => task)).toEqual([1, 2, 3, 0]);
   });
 
-  it('counts who is first, also where that one was late', () => {
+  it('accepts the first report, even from a timed-out attempt', () => {
     const stage = new Stage({ files: 2, taskTimeoutMs: 10 });
     const late = stage.ask('slow');
     stage.after(10);
@@ -81,7 +81,7 @@ describe('a job', () => {
     expect(stage.now.context.tasks).toEqual([late, 0]);
   });
 
-  it('passes over whoever comes second, and who reports twice', () => {
+  it('ignores later and duplicate reports', () => {
     const stage = new Stage({ files: 2, taskTimeoutMs: 10 });
     const late = stage.ask('slow');
     stage.after(10);
@@ -95,14 +95,14 @@ describe('a job', () => {
     expect(stage.report(next).value).toBe('reducing');
   });
 
-  it('passes over tokens that it never gave', () => {
+  it('ignores unknown tokens', () => {
     const stage = new Stage({ files: 1 });
     stage.ask('one');
     stage.report(17);
     expect(stage.now.context.doneCount).toBe(0);
   });
 
-  it('gives no task out again that is done', () => {
+  it('does not reassign a completed task', () => {
     const stage = new Stage({ files: 1, reduceCount: 1, taskTimeoutMs: 10 });
     const late = stage.ask('slow');
     stage.after(10);
@@ -110,24 +110,24 @@ describe('a job', () => {
     expect(stage.now.context.again).toEqual([]);
   });
 
-  it('gives out at once what has come to nothing', () => {
+  it('reassigns a failed task immediately', () => {
     const stage = new Stage({ files: 1 });
     stage.send({ type: 'failed', token: stage.ask('one')!, reason: 'no good' });
     expect(stage.ask('other')).toBe(2);
   });
 
-  it('fails with a task that comes to nothing too often, and says why', () => {
+  it('fails with the last reason when a task exhausts its attempts', () => {
     const stage = new Stage({ files: 1, attemptsMax: 2 });
     for (const reason of ['first', 'second']) {
       stage.send({ type: 'failed', token: stage.ask('one')!, reason });
     }
     expect(stage.now.value).toBe('failed');
     expect(stage.now.context.failure).toBe(
-      'map task 0 (bytes 0 to 1 of f0) came to nothing 2 times; the last time: second',
+      'map task 0 (bytes 0 to 1 of f0) failed 2 times; the last time: second',
     );
   });
 
-  it('leaves such a piece out where that is asked for, and says so', () => {
+  it('skips and reports such a split if skipping is enabled', () => {
     const stage = new Stage({ files: 2, reduceCount: 1, attemptsMax: 1, isSkipping: true });
     stage.send({ type: 'failed', token: stage.ask('one')!, reason: 'no good' });
     stage.finish();
@@ -136,7 +136,7 @@ describe('a job', () => {
     expect(stage.now.context.maps).toEqual([-1, 2]);
   });
 
-  it('never leaves out a reduce', () => {
+  it('never skips a reduce task', () => {
     const stage = new Stage({ files: 1, attemptsMax: 1, isSkipping: true });
     stage.report(stage.ask('one'));
     stage.send({ type: 'failed', token: stage.ask('one')!, reason: 'no good' });
@@ -151,7 +151,7 @@ describe('a job', () => {
     expect(stage.now.value).toBe('reducing');
   });
 
-  it('is cancelled while it maps or reduces, and no longer while it publishes', () => {
+  it('can be cancelled while mapping or reducing, but not while publishing', () => {
     const mapping = new Stage();
     expect(mapping.send({ type: 'cancel' }).value).toBe('cancelled');
     const reducing = new Stage({ files: 1 });

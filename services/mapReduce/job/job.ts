@@ -1,16 +1,15 @@
 /**
- * A job as a statechart. It reads as the lab tells it: all maps, then all reduces, and each task is
- * given to some worker, and to another one when that has been silent for too long.
+ * The statechart of a job: all map tasks, then all reduce tasks, then one task that publishes the
+ * outputs. A task is reassigned when its attempt times out.
  *
- * Thousands of tasks are kept as numbers, not as charts of their own: a task is *completed* if the
- * token of an attempt stands in its place, *in progress* while an attempt at it is in time, and
- * *idle* otherwise. An attempt that is late stays known until its task is completed: whoever is
- * first counts, so that a task which takes longer than the timeout ends all the same.
+ * Tasks are stored as numbers, not as child actors, because there may be thousands. A task is
+ * *completed* once it has a winning token, *in progress* while an attempt is within its deadline,
+ * and *idle* otherwise. A timed-out attempt stays valid and the first to finish wins, so a task
+ * that always takes longer than the timeout still completes.
  *
- * The last stage puts the outputs into their places. It is a task like the others, so that a worker
- * may die in the middle of it, and doing it twice does no harm.
+ * Publishing is an ordinary, idempotent task, so a worker may die during it.
  *
- * One timer, for the earliest deadline, is set anew by each event: cheaper than one for each task.
+ * Each event resets a single timer for the earliest deadline, which is cheaper than one per task.
  */
 import { assign, type SnapshotFrom, setup } from 'xstate';
 import { givenBack } from './givenBack.js';
@@ -67,7 +66,7 @@ const working = setup({
   },
 });
 
-/** What is the same of all stages: tasks go out, and come back done or not. */
+/** The transitions that all stages share: assigning, completing, failing and timing out tasks. */
 function tasksOf<S extends Stage>(stage: S) {
   const again = { target: stage, reenter: true } as const;
   return {
@@ -80,7 +79,7 @@ function tasksOf<S extends Stage>(stage: S) {
   } as const;
 }
 
-/** A job, from its submission to its end. */
+/** The statechart of a MapReduce job, from submission to its end. */
 export const job = working.createMachine({
   id: 'job',
   context: begun,
@@ -103,7 +102,7 @@ export const job = working.createMachine({
       after: tasksOf('reducing').after,
       on: { ...tasksOf('reducing').on, cancel: 'cancelled' },
     },
-    // It is over in no time, and half of the outputs would be worse than all: no way out but on.
+    // Cannot be cancelled: publishing is quick, and partial outputs would be worse than all.
     publishing: {
       always: [
         { guard: 'hasFailed', target: 'failed' },

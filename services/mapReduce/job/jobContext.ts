@@ -1,71 +1,71 @@
-/** What a cluster knows of a job, and the events that change it. */
+/** The replicated state of a job, and the events that change it. */
 import type { ByteRange, JobPlan } from './jobPlan.js';
 
-/** A stage's name, while there is something to do. */
+/** The stages in which a job has tasks. */
 export type Stage = 'mapping' | 'reducing' | 'publishing';
 
-/** One worker at one task. */
+/** One execution of a task by one worker. */
 export interface Attempt {
   readonly task: number;
-  /** Larger than those of all attempts before it, at whatever task. Files are named after it. */
+  /** Unique and increasing within the job. The attempt's files are named after it. */
   readonly token: number;
   readonly worker: string;
-  /** When it is late, log time, ms since 1970. */
+  /** The deadline, in log time (ms since 1970). */
   readonly untilMs: number;
-  /** It was late: its task has been given out again, or will be. */
+  /** The attempt has timed out, and its task has been requeued. */
   readonly isLate: boolean;
-  /** How many of the records of its task that are left out it has been told to leave out. */
+  /** How many of the task's skipped records were known when this attempt started. */
   readonly leftOut: number;
 }
 
-/** A record of a map task: what its map is about at a time, which is a line if it reads lines. */
+/** An input record of a map task: a line or, in a combined task, a whole file. */
 export interface TaskRecord extends ByteRange {
   readonly task: number;
 }
 
-/** A record that is left out of the result, or the whole piece of a task. */
+/** A record, or a task's whole split, that was skipped. */
 export interface Skipped extends TaskRecord {
   readonly reason: string;
 }
 
 export interface JobContext {
-  /** There is none before the job is submitted. */
+  /** Undefined until the job is submitted. */
   readonly plan: JobPlan | undefined;
-  /** By map task, the token of the attempt that counts; there once all maps are done. */
+  /** The winning attempt's token for each map task. Empty until all map tasks are done. */
   readonly maps: readonly number[];
-  /** The same by reduce task. */
+  /** The winning attempt's token for each reduce task. Empty until all reduce tasks are done. */
   readonly reduces: readonly number[];
-  /** The same by task of the present stage, and 0 for those that are not completed. */
+  /** The winning attempt's token for each task of the current stage, or 0 if it is unfinished. */
   readonly tasks: readonly number[];
-  /** How many of the present stage are completed. */
+  /** The number of completed tasks in the current stage. */
   readonly doneCount: number;
-  /** The first task of the present stage that was never given out. */
+  /** The first task of the current stage that has never been assigned. */
   readonly next: number;
-  /** Tasks that are to be given out again, in the order in which they came back. */
+  /** The retry queue: failed and timed-out tasks, oldest first. */
   readonly again: readonly number[];
   readonly attempts: readonly Attempt[];
   readonly lastToken: number;
-  /** By task of the present stage, how many attempts have come to nothing. */
+  /** The number of failed attempts for each task of the current stage. */
   readonly failures: { readonly [task: string]: number };
-  /** Records at which one attempt has come to nothing; once more, and they are left out. */
+  /** Records on which one attempt has failed. A second failure skips them. */
   readonly suspects: readonly TaskRecord[];
-  /** How many times a task was given out again. */
+  /** How often a task has been reassigned. */
   readonly reissues: number;
   readonly skipped: readonly Skipped[];
-  /** Why the job has failed, one line. */
+  /** The reason why the job failed. */
   readonly failure: string | undefined;
-  /** When it was submitted, and when it ended, log time; 0 before. */
+  /** The log time of submission and of the job's end. Both are 0 until then. */
   readonly submittedMs: number;
   readonly endedMs: number;
 }
 
 export type JobEvent =
   | { readonly type: 'submit'; readonly plan: JobPlan }
-  /** A worker wants something to do. Asking twice gives it nothing more. */
+  /** A worker requests a task. Idempotent while its attempt is running. */
   | { readonly type: 'ask'; readonly worker: string }
-  /** The attempt is complete, all of it on disk. */
+  /** The attempt succeeded, and its output is durable. */
   | { readonly type: 'report'; readonly token: number }
-  /** The attempt has come to nothing, and at which record, if that is known. */
+  /** The attempt failed. `record` is the input record that caused the failure, if known. */
   | {
       readonly type: 'failed';
       readonly token: number;
@@ -74,5 +74,5 @@ export type JobEvent =
     }
   | { readonly type: 'cancel' };
 
-/** The event of this name. */
+/** The job event of the given type. */
 export type EventOf<T extends JobEvent['type']> = Extract<JobEvent, { type: T }>;

@@ -12,9 +12,9 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.stop());
 
-it('who is at a job that is over hears it a second later, unless gone by then', async () => {
+it('notifies listeners one second after a job ends, unless they have unsubscribed', async () => {
   const job = jobAt(cluster, 'one');
-  /** How long is waited for what at the moment, ms. */
+  /** The delay of the pending timer, in ms. */
   let waited: number | undefined;
   let pass = (): void => {};
   const clock = {
@@ -30,7 +30,7 @@ it('who is at a job that is over hears it a second later, unless gone by then', 
   const heard: string[] = [];
   const listen = (name: string) => ends.listen('one', () => heard.push(name));
   const [stopFirst, stopSecond] = [listen('first'), listen('second')];
-  /** What is waited for once the watch has seen what this event does. */
+  /** Sends an event, and returns the pending timer's delay once the watcher has seen it. */
   const after = async (event: JobEvent): Promise<number | undefined> => {
     await job.execute(event);
     await new Promise((resolve) => setImmediate(resolve));

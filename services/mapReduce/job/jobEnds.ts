@@ -1,13 +1,13 @@
 /**
- * Tells who is at a job when that is over. A worker that tells of its task hears it by itself, but
- * an app may keep it busy for as long as it likes. Each job is watched once, whoever is at it.
+ * Notifies workers when their job has ended, so that they can stop a task that is still running.
+ * Each job is watched once, however many listeners it has.
  */
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
 import type { ActorConnection } from '../../replicated/changes/follow.js';
 import { jobAt } from '../mapReduceMachines.js';
 import { watchState } from '../watchState.js';
 
-/** A task may take so much longer than its job, ms. */
+/** How long a task may outlive its job, in ms. */
 const graceMs = 1_000;
 
 interface Watched {
@@ -18,7 +18,7 @@ interface Watched {
 export class JobEnds {
   readonly #connection: ActorConnection;
   readonly #clock: Clock;
-  /** By the name of the job. */
+  /** The watched jobs, by name. */
   readonly #watched = new Map<string, Watched>();
 
   constructor(connection: ActorConnection, clock: Clock = systemClock()) {
@@ -26,10 +26,10 @@ export class JobEnds {
     this.#clock = clock;
   }
 
-  /** Calls `onOver` a second after the job has ended. Answers how to prevent that. */
+  /** Calls `onEnded` one second after the job ends. Returns the function that unsubscribes. */
   listen(job: string, onOver: () => void): () => void {
     const watched = this.#watched.get(job) ?? this.#watch(job);
-    // Whoever listens twice does so with two functions.
+    // Wrap the callback, so that the same one can be registered twice.
     const listener = (): void => onOver();
     watched.listeners.add(listener);
     return () => {

@@ -1,12 +1,12 @@
 /**
- * Where the files of a job are: in a folder of its own inside that of its outputs, so that nothing
- * of a job that is over, or of another one, can be taken for its own.
+ * The paths of a job's files. Each job has a private folder inside the output folder, so that files
+ * of different jobs cannot be confused.
  */
 
-/** The name that begins the folders of jobs under way. */
+/** The name prefix of job folders. */
 export const jobFolderStart = '.mapreduce-';
 
-/** Whether a file of this name is an output, of whichever job. */
+/** Whether a file name is that of a job output. */
 export function isOutputName(name: string): boolean {
   return /^mr-out-\d+$/u.test(name);
 }
@@ -22,27 +22,27 @@ export class JobFolder {
     this.path = `${outFolder}/${jobFolderStart}${jobName}`;
   }
 
-  /** What an attempt at map task `map` has for reduce task `reduce`. */
+  /** The intermediate file that an attempt at map task `map` writes for reduce task `reduce`. */
   intermediate(map: number, reduce: number, token: number): string {
     return `${this.path}/mr-${map}-${reduce}.${token}`;
   }
 
-  /** What an attempt had to put aside, for lack of memory. */
+  /** A sorted run that an attempt spilled to disk. */
   spill(token: number, run: number, reduce: number): string {
     return `${this.path}/spill-${token}-${run}-${reduce}`;
   }
 
-  /** What was in a file that had to be unpacked, or decoded, for an attempt. */
+  /** An attempt's temporary UTF-8 copy of a compressed or encoded input file. */
   plain(token: number): string {
     return `${this.path}/plain-${token}`;
   }
 
-  /** What an attempt at reduce task `reduce` has made. */
+  /** The unpublished output of an attempt at reduce task `reduce`. */
   attempted(reduce: number, token: number): string {
     return `${this.path}/mr-out-${reduce}.${token}`;
   }
 
-  /** Where the output goes. */
+  /** The published output of reduce task `reduce`. */
   output(reduce: number): string {
     return `${this.outFolder}/mr-out-${reduce}`;
   }

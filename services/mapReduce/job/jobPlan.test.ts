@@ -19,7 +19,7 @@ describe('a plan', () => {
       { name: 'large', from: 10, to: 20 },
       { name: 'large', from: 20, to: 25 },
     ]);
-    expect(() => splitOf(plan, 5)).toThrow('there are 5');
+    expect(() => splitOf(plan, 5)).toThrow('out of range (5 tasks)');
   });
 
   it.each([
@@ -29,11 +29,11 @@ describe('a plan', () => {
     [{ attemptsMax: 0.5 }, 'attemptsMax'],
     [{ files: planLimits.mapTasksMax + 1 }, 'too many'],
     [{ files: 100_000 }, 'characters'],
-  ])('is refused with %o', (wrong, reason) => {
+  ])('is rejected with %o', (wrong, reason) => {
     expect(planFlaw(examplePlan(wrong))).toContain(reason);
   });
 
-  it('is taken as people give it', () => {
+  it('is valid with the defaults', () => {
     expect(planFlaw(examplePlan())).toBeUndefined();
   });
 });

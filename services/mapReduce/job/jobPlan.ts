@@ -1,57 +1,57 @@
 /**
- * What a job is to do: its app, its input and how that is cut into tasks. It is replicated with the
- * job and never changes, so that every worker cuts alike, and the job itself keeps numbers only.
+ * The plan of a job: its app, its input, and how the input is split into tasks. The plan is
+ * replicated and immutable, so all workers compute the same splits and tasks can be plain numbers.
  */
 
 import type { Parameters } from '../app.js';
 
 export interface InputFile {
-  /** As the app's map is told; from the plan's `inFolder` on. With `parts`, as people are told. */
+  /** The name passed to the map function, relative to `inFolder`. With `parts`, only a label. */
   readonly name: string;
   readonly bytes: number;
-  /** Where it is, if not at its name. */
+  /** The file's path, if it differs from `name`. */
   readonly path?: string | undefined;
   /**
-   * Whole files that are one task: small ones, or one that cannot be cut. Each takes as many bytes
-   * of this file as it has, and at least one.
+   * Whole files that form one task: several small ones, or one that cannot be split. Each occupies
+   * its size, at least one byte, of this file's offset range.
    */
   readonly parts?: readonly InputPart[] | undefined;
 }
 
-/** A file that is mapped as a whole. */
+/** A file that is mapped without splitting. */
 export interface InputPart extends InputFile {
-  /** It is packed, or not in UTF-8: it can only be read from its start. */
+  /** The file is compressed or not UTF-8, so it can only be read from the start. */
   readonly isEncoded?: boolean | undefined;
 }
 
 export interface JobPlan {
-  /** The app's module, as its workers import it: a path, or the name of one that ships. */
+  /** The path of the app's module, or the name of a built-in app. */
   readonly app: string;
   readonly parameters: Parameters;
-  /** Where the names of the files begin, as an absolute path. */
+  /** The absolute path against which file names are resolved. */
   readonly inFolder: string;
   readonly files: readonly InputFile[];
-  /** How many outputs there are. */
+  /** The number of reduce tasks, and so of output files. */
   readonly reduceCount: number;
-  /** Where outputs go, as an absolute path. */
+  /** The absolute path of the output folder. */
   readonly outFolder: string;
-  /** A file that is larger is mapped in pieces of about this, cut at line ends, bytes. */
+  /** The approximate size of an input split, in bytes. Splits end at line boundaries. */
   readonly splitBytes: number;
-  /** A task unfinished after so long is given out again, ms of log time. */
+  /** A task is reassigned if it is unfinished after this time, in ms of log time. */
   readonly taskTimeoutMs: number;
-  /** A worker process that is at one task for so long is ended: the attempt has failed, ms. */
+  /** A worker process is killed, and its attempt fails, after this time on one task, in ms. */
   readonly taskLimitMs: number;
-  /** The job fails with a task that has come to nothing so often. */
+  /** The job fails when one task has failed this many times. */
   readonly attemptsMax: number;
-  /** Whether to leave out what a map comes to nothing at: a record, or else the whole piece. */
+  /** Whether to skip input on which the map function fails: the record, or else its whole split. */
   readonly isSkipping: boolean;
-  /** The encoding of input that marks none; UTF-8 if not given. */
+  /** The encoding of input without a byte-order mark. Default: UTF-8. */
   readonly encoding?: string | undefined;
-  /** What stands between a key and its value in the outputs; a space if there is none. */
+  /** The text between a key and its value in the outputs. Default: a space. */
   readonly separator?: string | undefined;
 }
 
-/** What a plan is where nobody says otherwise. */
+/** The default values of a plan's options. */
 export const planDefaults = {
   reduceCount: 10,
   splitBytes: 16 * 1024 * 1024,
@@ -61,34 +61,34 @@ export const planDefaults = {
   isSkipping: false,
 } as const;
 
-/** What is bounded of a plan. The names of the files are part of the replicated state. */
+/** Limits on a plan, which is part of the replicated state. */
 export const planLimits = {
   mapTasksMax: 20_000,
   reduceCountMax: 1_000,
   namesLengthMax: 400_000,
-  /** No timer of Node waits longer. */
+  /** The longest delay that Node's timers support. */
   taskLimitMsMax: 2 ** 31 - 1,
 } as const;
 
-/** Some bytes of a file. */
+/** A range of bytes in a file. */
 export interface ByteRange {
   readonly from: number;
-  /** Where what follows begins. */
+  /** The exclusive end. */
   readonly to: number;
 }
 
-/** A piece of a file: the lines that begin in it. */
+/** An input split. It consists of the lines that start within the range. */
 export interface Split extends ByteRange {
   readonly name: string;
 }
 
-/** As people are told. */
+/** Formats a split's location for messages. */
 export function placeText({ name, from, to }: Split): string {
   return `bytes ${from} to ${to} of ${name}`;
 }
 
 function piecesOf({ bytes }: InputFile, splitBytes: number): number {
-  // An empty file is a piece as well: its map is called, and may say something of its name.
+  // An empty file is one split too, because the map function may use its name.
   return Math.max(1, Math.ceil(bytes / splitBytes));
 }
 
@@ -96,7 +96,7 @@ export function mapTaskCount({ files, splitBytes }: JobPlan): number {
   return files.reduce((count, file) => count + piecesOf(file, splitBytes), 0);
 }
 
-/** The file of a map task, and the task that is its first. Throws where there is no such task. */
+/** Returns a map task's file and that file's first task. Throws if there is no such task. */
 function placeOf({ files, splitBytes }: JobPlan, task: number) {
   let first = 0;
   for (const file of files) {
@@ -104,22 +104,22 @@ function placeOf({ files, splitBytes }: JobPlan, task: number) {
     if (task < first + pieces) return { file, first };
     first += pieces;
   }
-  throw new RangeError(`map task ${task}: there are ${first}`);
+  throw new RangeError(`map task ${task} is out of range (${first} tasks)`);
 }
 
-/** The file of a map task. Throws where there is no such task. */
+/** Returns a map task's file. Throws if there is no such task. */
 export function fileOf(plan: JobPlan, task: number): InputFile {
   return placeOf(plan, task).file;
 }
 
-/** What the map task of this number reads. Throws where there is no such task. */
+/** Returns a map task's split. Throws if there is no such task. */
 export function splitOf(plan: JobPlan, task: number): Split {
   const { file, first } = placeOf(plan, task);
   const from = (task - first) * plan.splitBytes;
   return { name: file.name, from, to: Math.min(file.bytes, from + plan.splitBytes) };
 }
 
-/** Bytes of a map task as people are told: of the very file that they are in. */
+/** Translates a byte range of a map task into a range of the actual file that contains it. */
 export function placeIn(plan: JobPlan, task: number, range: ByteRange): Split {
   const file = fileOf(plan, task);
   let { from, to } = range;
@@ -131,20 +131,20 @@ export function placeIn(plan: JobPlan, task: number, range: ByteRange): Split {
   return { name: file.name, from: range.from, to: range.to };
 }
 
-/** Why a plan is refused, one line; undefined if it is not. */
+/** Returns a one-line validation error, or undefined if the plan is valid. */
 export function planFlaw(plan: JobPlan): string | undefined {
   const { files, reduceCount, splitBytes, taskTimeoutMs, taskLimitMs, attemptsMax } = plan;
   const { mapTasksMax, reduceCountMax, namesLengthMax, taskLimitMsMax } = planLimits;
   const wholes = { splitBytes, taskTimeoutMs, taskLimitMs, attemptsMax, reduceCount };
   for (const [name, value] of Object.entries(wholes)) {
-    if (!(Number.isSafeInteger(value) && value >= 1)) return `${name}: ${value} is no amount`;
+    if (!(Number.isSafeInteger(value) && value >= 1)) return `${name}: ${value} is not a positive integer`;
   }
   if (taskLimitMs > taskLimitMsMax) return `taskLimitMs: at most ${taskLimitMsMax}`;
   if (files.length === 0) return 'there is no input: name at least one file';
   if (reduceCount > reduceCountMax) return `reduceCount: at most ${reduceCountMax} outputs`;
   const namesLength = files.reduce((length, { name }) => length + name.length, 0);
   if (namesLength > namesLengthMax) {
-    return `the names of the files have ${namesLength} characters, and ${namesLengthMax} may be`;
+    return `the file names have ${namesLength} characters, but the limit is ${namesLengthMax}`;
   }
   const tasks = mapTaskCount(plan);
   if (tasks > mapTasksMax) return `${tasks} map tasks are too many: make splitBytes larger`;

@@ -15,7 +15,7 @@ function after(...events: readonly JobEvent[]) {
 const submit = { type: 'submit', plan: examplePlan({ files: 3, reduceCount: 2 }) } as const;
 const ask = { type: 'ask', worker: 'one' } as const;
 
-describe('how far a job is', () => {
+describe('the progress of a job', () => {
   it('is counted by stage', () => {
     const { state, stages, mappedBytes, inputBytes, elapsedMs } = after(
       submit,
@@ -30,18 +30,18 @@ describe('how far a job is', () => {
     ]);
   });
 
-  it('is known to the end', () => {
+  it('keeps the counts after the job ends', () => {
     const all = [1, 2, 3, 4, 5, 6].flatMap((token): JobEvent[] => [ask, { type: 'report', token }]);
     const { state, stages } = after(submit, ...all);
     expect(state).toBe('done');
     expect(stages.map(({ done }) => done)).toEqual([3, 2]);
   });
 
-  it('is nothing before there is a job', () => {
+  it('is empty before submission', () => {
     expect(after()).toMatchObject({ state: 'waiting', inputBytes: 0, elapsedMs: 0 });
   });
 
-  it('names what was left out: where it was, and why', () => {
+  it('reports the location and reason of skipped input', () => {
     const plan = examplePlan({ files: 2, attemptsMax: 1, isSkipping: true });
     const actor = createActor(job).start();
     actor.send({ type: 'submit', plan });

@@ -1,11 +1,11 @@
-/** How far a job is, in numbers: what people are shown of it. */
+/** Summarizes a job's progress for display. */
 
 import type { JobSnapshot } from './job.js';
 import type { JobContext, Stage } from './jobContext.js';
 import { fileOf, type InputFile, placeIn, splitOf } from './jobPlan.js';
 import { skippedToken } from './jobTasks.js';
 
-/** Of one stage. */
+/** The task counts of one stage. */
 export interface StageProgress {
   readonly stage: Exclude<Stage, 'publishing'>;
   readonly waiting: number;
@@ -17,17 +17,17 @@ export interface JobProgress {
   readonly state: JobSnapshot['value'];
   readonly stages: readonly StageProgress[];
   readonly reissues: number;
-  /** How many records, or whole pieces, were left out. */
+  /** The number of skipped records and splits. */
   readonly skipped: number;
-  /** Of the input, what has been mapped, and all of it. */
+  /** The input bytes that have been mapped, out of `inputBytes`. */
   readonly mappedBytes: number;
   readonly inputBytes: number;
-  /** Since it was submitted, until it ended or `nowMs`. */
+  /** The time from submission to the job's end, or to `nowMs` while it runs. */
   readonly elapsedMs: number;
   readonly failure: string | undefined;
 }
 
-/** `nowMs` is the wall clock of whoever looks. */
+/** Computes a job's progress. `nowMs` is the caller's wall-clock time. */
 export function jobProgress(
   { value, context }: Pick<JobSnapshot, 'value' | 'context'>,
   nowMs: number,
@@ -67,17 +67,17 @@ function sizeOf({ bytes, parts }: InputFile): number {
   return parts === undefined ? bytes : parts.reduce((sum, part) => sum + part.bytes, 0);
 }
 
-/** A part of the input that came to nothing, and was left out as the plan's `isSkipping` says. */
+/** Skipped input: a record or split on which the map function failed (see `isSkipping`). */
 export interface LeftOut {
   readonly name: string;
-  /** Where it begins in the file, and where what follows it does, bytes. */
+  /** The byte range in the file. `to` is exclusive. */
   readonly from: number;
   readonly to: number;
-  /** As it came; it may have several lines. */
+  /** The error message, which may have several lines. */
   readonly reason: string;
 }
 
-/** What was left out of a job. */
+/** Lists the input that a job skipped. */
 export function leftOut({ plan, skipped }: JobContext): readonly LeftOut[] {
   return skipped.map(({ task, from, to, reason }) => {
     return { ...placeIn(plan!, task, { from, to }), reason };

@@ -1,6 +1,6 @@
-/** Why a job cannot be, or be done what was asked for. */
+/** The error for invalid job requests. */
 
-/** What, where, and what to do; one line. */
+/** A job request was rejected. The one-line message names the problem and a remedy. */
 export class JobRefused extends Error {
   constructor(line: string, options?: ErrorOptions) {
     super(line, options);

@@ -1,4 +1,4 @@
-/** For tests: a job alone, at a time that the test says. */
+/** A test harness that runs one job statechart on a simulated clock. */
 import { createActor, SimulatedClock, type SnapshotFrom } from 'xstate';
 import { onOccasion } from '../../replicated/validation/stepContext.js';
 import { examplePlan } from './examplePlan.fixture.js';
@@ -10,7 +10,7 @@ export class Stage {
   readonly #clock = new SimulatedClock();
   readonly #actor = createActor(job, { clock: this.#clock }).start();
 
-  /** So many files of so many bytes. */
+  /** Submits a job with `files` input files of `bytes` bytes each. */
   constructor({
     bytes = 1,
     ...rest
@@ -25,7 +25,7 @@ export class Stage {
     return this.now;
   }
 
-  /** The token that this worker gets; undefined if it gets nothing. */
+  /** Requests a task. Returns the attempt's token, or undefined if none was assigned. */
   ask(worker: string): number | undefined {
     const { context } = this.send({ type: 'ask', worker });
     return context.attempts.find((one) => one.worker === worker && !one.isLate)?.token;
@@ -35,7 +35,7 @@ export class Stage {
     return this.send({ type: 'report', token: token! });
   }
 
-  /** Does all there is to do, as one worker. */
+  /** Completes all remaining tasks as one worker. */
   finish(): void {
     while (this.now.status === 'active') this.report(this.ask('all'));
   }

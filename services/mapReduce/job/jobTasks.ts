@@ -1,12 +1,12 @@
 /**
- * The tasks of a job, as pure functions of its context: giving out, taking back, completing.
- * What becomes of those that fail is told by `givenBack.ts`.
+ * Task scheduling, as functions of the job's context: assignment, completion and timeouts.
+ * `jobFailures.ts` handles failed attempts.
  */
 import { now } from '../../replicated/validation/stepContext.js';
 import type { Attempt, JobContext, Stage } from './jobContext.js';
 import { type ByteRange, type JobPlan, mapTaskCount, planFlaw } from './jobPlan.js';
 
-/** A job with this plan, before its first task is given out. Throws for a plan that is refused. */
+/** Returns the context of a newly submitted job. Throws if the plan is invalid. */
 export function submitted(begun: JobContext, plan: JobPlan): JobContext {
   const flaw = planFlaw(plan);
   if (flaw !== undefined) throw new RangeError(flaw);
@@ -14,7 +14,7 @@ export function submitted(begun: JobContext, plan: JobPlan): JobContext {
   return { ...begun, plan, tasks, submittedMs: now() };
 }
 
-/** The next stage: what was done so far is kept, and new tasks are there. */
+/** Starts the next stage: stores the previous stage's winning tokens and creates the new tasks. */
 export function enterStage(
   context: JobContext,
   stage: Exclude<Stage, 'mapping'> | 'ended',
@@ -36,35 +36,35 @@ export function isAttempt({ attempts }: JobContext, token: number): boolean {
   return attempts.some((attempt) => attempt.token === token);
 }
 
-/** The attempt that this worker is at, unless it is late. */
+/** The worker's current attempt, unless it has timed out. */
 export function attemptOf({ attempts }: JobContext, worker: string): Attempt | undefined {
   return attempts.find((attempt) => attempt.worker === worker && !attempt.isLate);
 }
 
-/** Whether a worker that asks would get something. */
+/** Whether any task can be assigned. */
 export function hasIdleTask({ again, next, tasks }: JobContext): boolean {
   return again.length > 0 || next < tasks.length;
 }
 
-/** Whether that would be a task that nobody is at. */
+/** Whether a task can be assigned that no worker is running. */
 export function hasTaskLeft(context: JobContext): boolean {
   return context.next < context.tasks.length || taskLeft(context) !== undefined;
 }
 
-/** One that came back, and that nobody is at. */
+/** The first requeued task that no worker is running. */
 function taskLeft({ again, attempts }: JobContext): number | undefined {
   return again.find((task) => !attempts.some((attempt) => attempt.task === task));
 }
 
 /**
- * Which task that came back is to go out, if any: one that nobody is at, and one that is only late
- * when there is nothing new, as whoever is at it may well be the first.
+ * The requeued task to assign next, if any. A timed-out task that is still running goes after all
+ * new tasks, because its attempt may yet finish first.
  */
 function taskBack(context: JobContext): number | undefined {
   return taskLeft(context) ?? (context.next < context.tasks.length ? undefined : context.again[0]);
 }
 
-/** Gives a task to a worker: one that came back, or the next one; none if there is none. */
+/** Assigns a requeued or new task to a worker, unless it has one or none is available. */
 export function givenOut(context: JobContext, worker: string): Partial<JobContext> {
   const { plan, again, tasks, attempts, reissues } = context;
   if (attemptOf(context, worker) !== undefined || !hasIdleTask(context)) return context;
@@ -81,7 +81,7 @@ export function givenOut(context: JobContext, worker: string): Partial<JobContex
     again: rest,
     lastToken: token,
     reissues: reissues + (back === undefined ? 0 : 1),
-    // Who asks is at nothing else any more.
+    // A worker that requests a task has abandoned its earlier attempts.
     attempts: [
       ...attempts.filter((one) => one.worker !== worker),
       { task, token, worker, untilMs, isLate: false, leftOut },
@@ -89,16 +89,16 @@ export function givenOut(context: JobContext, worker: string): Partial<JobContex
   };
 }
 
-/** The attempt counts, and no other one at its task. */
+/** Makes an attempt the winner of its task. */
 export function completed(context: JobContext, token: number): Partial<JobContext> {
   const { task, leftOut } = context.attempts.find((attempt) => attempt.token === token)!;
-  // One that began before a record was left out, and ended all the same, has not left it out.
+  // An attempt that started before a record was skipped has processed that record.
   let kept = 0;
   const skipped = context.skipped.filter((one) => one.task !== task || kept++ < leftOut);
   return { ...settled(context, task, token), skipped };
 }
 
-/** The task is over, and nobody is at it any more. */
+/** Marks a task as finished with the given token, and drops its attempts. */
 export function settled(context: JobContext, task: number, token: number): Partial<JobContext> {
   return {
     tasks: context.tasks.with(task, token),
@@ -109,13 +109,13 @@ export function settled(context: JobContext, task: number, token: number): Parti
   };
 }
 
-/** The records that this attempt leaves out. */
+/** The records that an attempt skips. */
 export function leftOutBy({ skipped }: JobContext, { task, leftOut }: Attempt): ByteRange[] {
   const ofTask = skipped.filter((one) => one.task === task);
   return ofTask.slice(0, leftOut).map(({ from, to }) => ({ from, to }));
 }
 
-/** Attempts that are late: their tasks go out again, and they may end first all the same. */
+/** Requeues the tasks of expired attempts. Those attempts stay valid and may still win. */
 export function takenBack(context: JobContext): Partial<JobContext> {
   const isOver = ({ isLate, untilMs }: Attempt) => !isLate && untilMs <= now();
   const back = context.attempts.filter(isOver).map(({ task }) => task);
@@ -125,11 +125,11 @@ export function takenBack(context: JobContext): Partial<JobContext> {
   };
 }
 
-/** Until the first attempt is late, ms of log time; as long as can be if none is under way. */
+/** The time until the earliest deadline, in ms of log time. At most one day. */
 export function untilFirstDeadline({ attempts }: JobContext): number {
   const left = attempts.filter(({ isLate }) => !isLate).map(({ untilMs }) => untilMs - now());
   return Math.max(0, Math.min(24 * 60 * 60 * 1_000, ...left));
 }
 
-/** Stands for a map task that was left out. */
+/** The token of a map task whose whole split was skipped. */
 export const skippedToken = -1;

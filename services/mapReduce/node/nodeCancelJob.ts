@@ -1,13 +1,13 @@
-/** Cancels a job of a cluster. */
+/** Cancels a job on a cluster. */
 import type { ActorConnection } from '../../replicated/changes/follow.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
 import { discardJobFolder } from './nodeJobFolders.js';
 
 /**
- * Cancels a job, and answers once it is: no output will be left of it, and its folder is removed if
- * this process sees it. Once more does no harm. Rejects with {@link JobRefused} where there is no
- * such job, or it has ended otherwise or is about to.
+ * Cancels a job, so that it produces no output, and removes its folder if that is accessible.
+ * Idempotent. Rejects with {@link JobRefused} if the job does not exist, is publishing, or has
+ * already succeeded or failed.
  */
 export async function cancelJob(connection: ActorConnection, name: string): Promise<void> {
   const job = jobAt(connection, name);
@@ -15,7 +15,7 @@ export async function cancelJob(connection: ActorConnection, name: string): Prom
   if (plan === undefined) throw unknownJob(name);
   const state = await job.execute({ type: 'cancel' }).then(
     ({ snapshot }) => snapshot.value,
-    // One that has ended takes no event.
+    // A job that has ended accepts no events.
     async (error: unknown) => {
       const { status, value } = await job.read();
       if (status === 'active') throw error;
@@ -29,7 +29,7 @@ export async function cancelJob(connection: ActorConnection, name: string): Prom
   discardJobFolder(plan, name);
 }
 
-/** For a name that no job has. */
+/** The error for an unknown job name. */
 export function unknownJob(name: string): JobRefused {
-  return new JobRefused(`there is no job ${name}: "mapreduce status" names those that run`);
+  return new JobRefused(`there is no job ${name}: "mapreduce status" lists the running jobs`);
 }

@@ -1,13 +1,13 @@
 /**
- * Ends a worker process whose parent is no more, also where its map never returns: so long as that
- * runs, nothing is heard on the thread that it runs on, so that another one looks.
+ * Kills a worker process when its parent dies. A map function that never returns blocks the main
+ * thread, so a watchdog thread does the polling.
  */
 import { Worker } from 'node:worker_threads';
 
-/** So often it is looked, ms. */
+/** The watchdog's poll interval, in ms. */
 const lookMs = 1_000;
 
-/** What runs there. A parent is gone where another one has taken its place, or nobody. */
+/** The watchdog's source. The parent is gone if the process was reparented or its pid is free. */
 const program = `
   const process = require('node:process');
   const { workerData: parent } = require('node:worker_threads');
@@ -23,9 +23,9 @@ const program = `
 
 const smallest = { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 1, stackSizeMb: 1 };
 
-/** `parent` is what the parent has said of itself: it may be gone before this is asked for it. */
+/** Starts the watchdog. The parent passes its own pid, because it may die before this call. */
 export function endWithParent(parent: number): void {
-  // What this process was started with, loaders among it, is nothing for so small a program.
+  // The watchdog needs none of this process's flags or loaders.
   const options = {
     eval: true,
     execArgv: [],
@@ -34,7 +34,7 @@ export function endWithParent(parent: number): void {
     workerData: parent,
   };
   const watching = new Worker(program, options);
-  // Without it the worker does its work all the same.
+  // The worker still functions without a watchdog.
   watching.on('error', () => {});
   watching.unref();
 }

@@ -1,7 +1,4 @@
-/**
- * The way into a cluster that coordinates jobs, for whoever has work for it or works for it: where
- * its servers are, and how one is let in. It is plain data.
- */
+/** Connects submitters and workers to a cluster that coordinates jobs. */
 import { createClient } from '../../../actors/client/createClient.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
@@ -9,35 +6,35 @@ import { type TlsOptions, tlsFiles } from '../../../actors/transport/tcp/nodeTls
 import type { ActorConnection } from '../../replicated/changes/follow.js';
 import { JobRefused } from '../job/jobRefused.js';
 
-/** Where a cluster is, and how one is let in. */
+/** Connection options: a cluster's addresses and the client's credentials. */
 export interface Entrance {
-  /** Some of the servers, as `host:port`; any of them will do. */
+  /** Addresses (`host:port`) of some of the servers. Any one is enough. */
   readonly servers: readonly string[];
-  /** The name of the cluster (`main`). */
+  /** The cluster's name. Default: `main`. */
   readonly cluster?: string | undefined;
-  /** What a client without a certificate must know. */
+  /** The shared secret for clients without a certificate. */
   readonly token?: string | undefined;
-  /** Paths of PEM files: the CA of the servers and, unless there is a token, who we are. */
+  /** Paths of PEM files: the servers' CA and, unless a token is used, the client's identity. */
   readonly tls?: Pick<TlsOptions, 'ca' | 'cert' | 'key'> | undefined;
-  /** Without `tls`, allows servers on other machines, which everybody can listen to (false). */
+  /** Allows unencrypted connections to other machines. Default: false. */
   readonly plainTextBeyondLoopback?: boolean | undefined;
 }
 
-/** A client of such a cluster, for all that takes a connection. */
+/** A client connection to a cluster that coordinates jobs. */
 export interface JobsConnection extends ActorConnection {
-  /** Idempotent. Answers when no socket is left. */
+  /** Closes all sockets. Idempotent. */
   stop(): Promise<void>;
 }
 
 /**
- * A client of a cluster that coordinates jobs. It dials with the first request; where no server
- * answers in time, the `RaftError` says of each why. Throws {@link JobRefused} for an entrance that
- * cannot be used; requests reject with it where the cluster replicates something else.
+ * Creates a client that connects on its first request. If no server responds in time, the
+ * `RaftError` gives the reason for each. Throws {@link JobRefused} for invalid options. Requests
+ * reject with it if the cluster runs a different state machine.
  */
 export function connectTo(entrance: Entrance): JobsConnection {
   const port = portOf(entrance);
   const client = createClient<any, any, any, any>({ port });
-  /** By server, why it was of no use when it was last tried. */
+  /** The latest connection failure for each server. */
   const reasons = new Map<string, string>();
   port.notices$.subscribe((notice) => {
     if (notice.type === 'refused') reasons.set(notice.peer, notice.reason);
@@ -79,9 +76,9 @@ function explainedError(
   reasons: ReadonlyMap<string, string>,
   { servers }: Entrance,
 ): unknown {
-  // Keys and values, for one, are answered for in another language.
+  // A different state machine, such as the key-value store, responds in another encoding.
   if (error instanceof SyntaxError) {
-    const line = `the cluster of ${servers.join()} has no jobs: name one of "mapreduce serve"`;
+    const line = `the cluster at ${servers.join()} runs no jobs: use one from "mapreduce serve"`;
     return new JobRefused(line, { cause: error });
   }
   if (!(error instanceof RaftError) || error.code !== 'RAFT_TIMEOUT') return error;
@@ -89,6 +86,6 @@ function explainedError(
   const why = [...reasons]
     .map(([server, reason]) => `${server}: ${reason.replace('; trying the next server', '')}`)
     .join('; ');
-  const message = `the cluster was not reached: ${why}`;
+  const message = `cannot reach the cluster: ${why}`;
   return new RaftError(error.code, error.outcome, message, { cause: error });
 }

@@ -1,6 +1,6 @@
 /**
- * Imports a module that a person has named, also as Windows saves it: with an extension in capital
- * letters, or in UTF-16, of which Node makes nothing by itself.
+ * Imports a user's module, including forms that Windows tools produce and Node does not accept: an
+ * upper-case extension, or UTF-16.
  */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { register } from 'node:module';
@@ -8,7 +8,7 @@ import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { markedEncoding } from '../../../actors/textEncoding.js';
 
-/** What Node calls a module with such an extension. */
+/** Node's module format for each extension. */
 const formats: Readonly<Record<string, string>> = {
   '.mjs': 'module',
   '.cjs': 'commonjs',
@@ -17,10 +17,10 @@ const formats: Readonly<Record<string, string>> = {
   '.cts': 'commonjs-typescript',
 };
 
-/** Those that Node knows how to read by now. */
+/** The URLs that have been checked, and given a load hook if needed. */
 const readable = new Set<string>();
 
-/** Its exports. Rejects as `import` does. */
+/** Returns the module's exports. Rejects like `import`. */
 export async function importModule(file: string): Promise<Readonly<Record<string, unknown>>> {
   const { href } = pathToFileURL(file);
   if (!readable.has(href)) makeReadable(file, href);
@@ -50,7 +50,7 @@ function isUtf16(file: string): boolean {
   }
 }
 
-/** A module of hooks that answers this for that URL, and leaves all else to Node. */
+/** Returns a loader module that yields `loadResult` for one URL and delegates all others. */
 function hookFor(href: string, answer: object): string {
   const program = `export const load = (url, context, next) =>
     url === ${JSON.stringify(href)} ? ${JSON.stringify(answer)} : next(url, context);`;

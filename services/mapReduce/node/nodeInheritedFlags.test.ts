@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { inheritedFlags } from './nodeInheritedFlags.js';
 
-it('a worker process has the flags of its program, and not its text', () => {
+it('a worker process inherits Node flags, but not an inline program', () => {
   const flags = ['--import', 'tsx', '--input-type=module', '-e', 'run()', '--no-warnings'];
   expect(inheritedFlags(flags)).toEqual(['--import', 'tsx', '--no-warnings']);
   expect(inheritedFlags(['--eval=run()', '--input-type', 'module', '-p', '1'])).toEqual([]);

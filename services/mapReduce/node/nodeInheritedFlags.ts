@@ -1,6 +1,6 @@
-/** The flags of Node with which another process of it runs as this one does. */
+/** The Node flags that a child process should inherit. */
 
-/** Those of this process, but for a program that was given as text: it would run once more. */
+/** Removes inline programs (`--eval` and the like), which the child would run again. */
 export function inheritedFlags(flags: readonly string[]): string[] {
   const isText = (flag = ''): boolean => /^(?:-[ep]+|--eval|--print|--input-type)$/u.test(flag);
   const isWhole = (flag: string): boolean => /^--(?:eval|print|input-type)=/u.test(flag);

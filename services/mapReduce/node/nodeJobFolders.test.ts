@@ -26,7 +26,7 @@ afterEach(() => rmSync(outFolder, { recursive: true, force: true }));
 
 const folderOf = (name: string) => new JobFolder(outFolder, name);
 
-/** A job's folder whose owner is as this process is, but for what is given. */
+/** Creates a job folder whose owner record is this process's, with the given overrides. */
 function owned(name: string, differences: object): string {
   const folder = folderOf(name);
   makeJobFolder(folder, true);
@@ -35,7 +35,7 @@ function owned(name: string, differences: object): string {
   return folder.path;
 }
 
-/** The number of a process that is no more. */
+/** Returns the pid of a process that has exited. */
 async function goneProcess(): Promise<number> {
   const child = spawn(process.execPath, ['--version'], { stdio: 'ignore' });
   await once(child, 'exit');
@@ -43,7 +43,7 @@ async function goneProcess(): Promise<number> {
 }
 
 describe('the folder of a job', () => {
-  it('is made with those above it, and removed with all that is in it', () => {
+  it('is created with its parents, and removed with its contents', () => {
     const folder = new JobFolder(path.join(outFolder, 'a/b'), 'job');
     makeJobFolder(folder, false);
     writeFileSync(folder.intermediate(0, 0, 1), 'a');
@@ -51,7 +51,7 @@ describe('the folder of a job', () => {
     expect(readdirSync(folder.outFolder)).toEqual([]);
   });
 
-  it('is removed, although a worker goes on writing into it', async () => {
+  it('is removed even while a worker keeps writing into it', async () => {
     const folder = folderOf('job');
     makeJobFolder(folder, false);
     const writing = `
@@ -69,7 +69,7 @@ describe('the folder of a job', () => {
     expect(readdirSync(outFolder)).toEqual([]);
   });
 
-  it('may be removed again, and by several', () => {
+  it('can be removed twice', () => {
     makeJobFolder(folderOf('job'), false);
     removeJobFolder({ outFolder }, 'job');
     removeJobFolder({ outFolder }, 'job');
@@ -77,29 +77,29 @@ describe('the folder of a job', () => {
   });
 });
 
-describe('what lies where outputs are to go', () => {
-  it('is nothing, where there is no folder yet', () => {
+describe('an existing folder in the output folder', () => {
+  it('needs no cleanup if the output folder does not exist', () => {
     expect(clearOutFolder(path.join(outFolder, 'none'))).toEqual([]);
   });
 
-  it('is left alone, where it is no job', () => {
+  it('is left alone if it is not a job folder', () => {
     mkdirSync(path.join(outFolder, '.git'));
     writeFileSync(path.join(outFolder, 'notes'), '');
     expect(clearOutFolder(outFolder)).toEqual([]);
     expect(readdirSync(outFolder)).toEqual(['.git', 'notes']);
   });
 
-  it('is removed, where its process is no more, and said', async () => {
+  it('is removed and reported if its owner has exited', async () => {
     const pid = await goneProcess();
     const folder = owned('old', { pid });
     expect(clearOutFolder(outFolder)).toEqual([
-      `removed ${folder}: process ${pid}, whose it was, is no more`,
+      `removed ${folder}: its owner, process ${pid}, has exited`,
     ]);
     expect(readdirSync(outFolder)).toEqual([]);
   });
 
   it.runIf(process.platform === 'linux')(
-    'is removed, where another process has the number of its own now',
+    'is removed if the pid of its owner has been reused',
     () => {
       owned('old', { begun: '1' });
       expect(clearOutFolder(outFolder)).toHaveLength(1);
@@ -107,53 +107,50 @@ describe('what lies where outputs are to go', () => {
     },
   );
 
-  it.runIf(process.platform === 'linux')(
-    'is removed, where its process has ended and nobody has taken note of that',
-    async () => {
-      // The shell becomes a program that does not wait for the child that it has.
-      const parent = spawn('sh', ['-c', 'sleep 0 & echo $!; exec sleep 60']);
-      const [pid] = (await once(parent.stdout, 'data')) as [Buffer];
-      const number = Number(String(pid));
-      await eventually(() => {
-        expect(readFileSync(`/proc/${number}/stat`, 'utf8')).toContain(') Z ');
-      });
-      const stat = readFileSync(`/proc/${number}/stat`, 'utf8');
-      const begun = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
-      owned('old', { pid: number, begun });
-      expect(clearOutFolder(outFolder)).toHaveLength(1);
-      parent.kill('SIGKILL');
-      await once(parent, 'exit');
-    },
-  );
+  it.runIf(process.platform === 'linux')('is removed if its owner is a zombie', async () => {
+    // The shell execs a program that never reaps the child.
+    const parent = spawn('sh', ['-c', 'sleep 0 & echo $!; exec sleep 60']);
+    const [pid] = (await once(parent.stdout, 'data')) as [Buffer];
+    const number = Number(String(pid));
+    await eventually(() => {
+      expect(readFileSync(`/proc/${number}/stat`, 'utf8')).toContain(') Z ');
+    });
+    const stat = readFileSync(`/proc/${number}/stat`, 'utf8');
+    const begun = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
+    owned('old', { pid: number, begun });
+    expect(clearOutFolder(outFolder)).toHaveLength(1);
+    parent.kill('SIGKILL');
+    await once(parent, 'exit');
+  });
 
-  it('is removed, where somebody was about to', () => {
+  it('is removed if its removal was interrupted', () => {
     mkdirSync(path.join(outFolder, '.mapreduce-old.gone/full'), { recursive: true });
     expect(clearOutFolder(outFolder)).toEqual([]);
     expect(readdirSync(outFolder)).toEqual([]);
   });
 
   it.each<[string, () => string | Promise<string>]>([
-    ['its process is there', () => owned('other', {})],
+    ['its owner is running', () => owned('other', {})],
     [
-      'its process was on another machine',
+      'its owner is on another machine',
       async () => owned('other', { machine: 'elsewhere', pid: await goneProcess() }),
     ],
     [
-      'nobody says whose it is',
+      'it has no owner record',
       () => {
         makeJobFolder(folderOf('other'), false);
         return folderOf('other').path;
       },
     ],
-    ['what says whose it is makes no sense', () => owned('other', { pid: 'one' })],
-  ])('stays, and no job begins beside it, where %s', async (_, make) => {
+    ['its owner record is invalid', () => owned('other', { pid: 'one' })],
+  ])('stays and blocks a new job if %s', async (_, make) => {
     const folder = await make();
     expect(() => clearOutFolder(outFolder)).toThrow(JobRefused);
     expect(() => clearOutFolder(outFolder)).toThrow(folder);
     expect(existsSync(folder)).toBe(true);
   });
 
-  it('is no hindrance, where it is of the job itself', () => {
+  it('does not block the job that it belongs to', () => {
     makeJobFolder(folderOf('own'), true);
     expect(clearOutFolder(outFolder, 'own')).toEqual([]);
     expect(existsSync(folderOf('own').path)).toBe(true);

@@ -1,9 +1,8 @@
 /**
- * The folders of jobs inside those of their outputs: made with the job, removed with it, and looked
- * through for what belongs to nobody any more.
+ * Creates and removes job folders, and cleans up orphaned ones.
  *
- * Nobody but whoever submits a job makes its folder, and it gets another name before it is removed:
- * a worker that has not heard yet that its job is over can write nothing more into it.
+ * Only the submitter creates a job's folder, and it is renamed before removal. So a worker that has
+ * not yet noticed the job's end cannot write into it.
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
@@ -12,44 +11,44 @@ import type { JobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { claimJobFolder, isCertainlyGone, type JobOwner, ownerOf } from './nodeJobOwner.js';
 
-/** How the name of a folder ends that is being removed. */
+/** The name suffix of a folder that is being removed. */
 const goneEnd = '.gone';
 
-/** Makes the folder of a job; one that `isOwn` lives and dies with this process. */
+/** Creates a job's folder. `isLocal` marks the job as living only as long as this process. */
 export function makeJobFolder({ path: folder }: JobFolder, isOwn: boolean): void {
   makeFolder(folder);
   if (isOwn) claimJobFolder(folder);
 }
 
-/** Step by step: to make all at once does not end where a file system takes no folders. */
+/** Creates one level at a time: a recursive `mkdir` hangs on some file systems. */
 function makeFolder(folder: string): void {
   if (existsSync(folder)) return;
   makeFolder(path.dirname(folder));
   mkdirSync(folder);
 }
 
-/** For a job that is over: what lies between its maps and its outputs goes. */
+/** Removes the folder of a finished job, with its intermediate files. */
 export function removeJobFolder({ outFolder }: Pick<JobPlan, 'outFolder'>, name: string): void {
   const { path: folder } = new JobFolder(outFolder, name);
   try {
     renameSync(folder, `${folder}${goneEnd}`);
   } catch {
-    // Somebody was faster; or this file system cannot, and it goes by its own name.
+    // Another process removed it first, or this file system cannot rename it.
     remove(folder);
   }
   remove(`${folder}${goneEnd}`);
 }
 
-/** The same as far as it is possible here: somebody else may be able to, or has done it. */
+/** Like {@link removeJobFolder}, but ignores errors. */
 export function discardJobFolder(plan: Pick<JobPlan, 'outFolder'>, name: string): void {
   try {
     removeJobFolder(plan, name);
   } catch {
-    // What is left has a name that no job will have again.
+    // Leftovers are harmless, because job names are never reused.
   }
 }
 
-/** What was under way as the folder got another name may still come into it: once more, then. */
+/** Retries, because writes that were in flight during the rename may still create files. */
 function remove(folder: string): void {
   for (let left = 3; ; left--) {
     try {
@@ -61,9 +60,8 @@ function remove(folder: string): void {
 }
 
 /**
- * Removes what certainly belongs to nobody from a folder that is to take the outputs of a job, and
- * answers a line for each. Throws {@link JobRefused} where another job may be at it, as two in one
- * folder would mix their outputs.
+ * Removes orphaned job folders from an output folder, and returns a message for each. Throws {@link
+ * JobRefused} if another job may be using it, because their outputs would mix.
  */
 export function clearOutFolder(outFolder: string, ownName?: string): string[] {
   const cleared: string[] = [];
@@ -75,13 +73,13 @@ export function clearOutFolder(outFolder: string, ownName?: string): string[] {
     else if (owner === undefined || !isCertainlyGone(owner)) throw occupied(folder, owner);
     else {
       removeJobFolder({ outFolder }, name.slice(jobFolderStart.length));
-      cleared.push(`removed ${folder}: process ${owner.pid}, whose it was, is no more`);
+      cleared.push(`removed ${folder}: its owner, process ${owner.pid}, has exited`);
     }
   }
   return cleared;
 }
 
-/** The names of the jobs that have a folder there. */
+/** The names of the jobs that have a folder in `outFolder`. */
 export function jobsWithFolders(outFolder: string): string[] {
   const names = namesIn(outFolder).filter((name) => name.startsWith(jobFolderStart));
   return names.map((name) => name.slice(jobFolderStart.length)).filter(isJobName);
@@ -94,11 +92,13 @@ function isJobName(name: string): boolean {
 function occupied(folder: string, owner: JobOwner | undefined): JobRefused {
   const [host] = owner?.machine.split(' ') ?? [];
   const whose = owner === undefined ? 'another job' : `process ${owner.pid} on ${host}`;
-  const remedy = 'wait for its end, or choose another folder (--out)';
-  return new JobRefused(`${folder} is of ${whose}: ${remedy}; remove it if that is no more`);
+  const remedy = 'wait for it to end, or choose another folder (--out)';
+  return new JobRefused(
+    `${folder} belongs to ${whose}: ${remedy}; remove the folder if that job is dead`,
+  );
 }
 
-/** Somebody is at it already, and if not nobody is hindered by it. */
+/** Best effort: another process may be removing the folder, and it blocks no job. */
 function removeIfPossible(folder: string): void {
   try {
     remove(folder);
@@ -107,12 +107,12 @@ function removeIfPossible(folder: string): void {
   }
 }
 
-/** What is in a folder; nothing where it cannot be read. */
+/** Lists a folder, or returns an empty list if it cannot be read. */
 export function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch {
-    // There is none yet; or it cannot be read, which is said when it is to be written.
+    // The folder does not exist yet, or the error is reported when it is written.
     return [];
   }
 }

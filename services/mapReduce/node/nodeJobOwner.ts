@@ -1,10 +1,6 @@
 /**
- * Whose the folder of a job is, where that job lives and dies with a process: a file in it names
- * the process, so that others can tell what a process that was killed has left.
- *
- * A number of a process means something on one machine, since it was started, and among the
- * processes that see each other. So all of that is told, and where it is not the same as here
- * nothing is certain.
+ * Records which process owns a local job's folder, so that others can clean up after a kill. A pid
+ * is only meaningful on one machine, boot and pid namespace, so the record includes them.
  */
 import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -12,20 +8,20 @@ import { hostname } from 'node:os';
 const ownerName = 'owner';
 
 export interface JobOwner {
-  /** Where its number means something. */
+  /** The host name, boot id and pid namespace in which `pid` is meaningful. */
   readonly machine: string;
   readonly pid: number;
-  /** When it began, in the system's own way; empty where the system does not tell. */
+  /** The process's start time in the system's own format. Empty if unavailable. */
   readonly begun: string;
 }
 
-/** Says in a job's folder that it is this process's. */
+/** Records this process as the owner of a job's folder. */
 export function claimJobFolder(folder: string): void {
   const owner: JobOwner = { machine: machine(), pid: process.pid, begun: begunOf(process.pid) };
   writeFileSync(`${folder}/${ownerName}`, `${JSON.stringify(owner)}\n`);
 }
 
-/** Whose a job's folder is; undefined where it does not say. */
+/** Returns the owner of a job's folder, or undefined if there is no valid record. */
 export function ownerOf(folder: string): JobOwner | undefined {
   try {
     const { machine, pid, begun } = JSON.parse(
@@ -38,16 +34,16 @@ export function ownerOf(folder: string): JobOwner | undefined {
   }
 }
 
-/** Whether the process is no more. Where that is not certain it is taken to be there. */
+/** Whether the owner has certainly exited. In case of doubt it counts as running. */
 export function isCertainlyGone({ machine: where, pid, begun }: JobOwner): boolean {
   if (where !== machine()) return false;
   if (!isRunning(pid)) return true;
   const now = begunOf(pid);
-  // Another process has its number now.
+  // A different start time means that the pid has been reused.
   return begun !== '' && now !== '' && begun !== now;
 }
 
-/** Whether it is there, whoever it belongs to, and has not merely not been buried yet. */
+/** Whether a process of any user has this pid and is not a zombie. */
 function isRunning(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -57,7 +53,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** This machine, as it was booted, and its set of processes: containers have others. */
+/** Identifies the host, the boot and the pid namespace, which differs between containers. */
 function machine(): string {
   const boot = told(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
   return [hostname(), boot, told(() => readlinkSync('/proc/self/ns/pid'))].join(' ').trim();
@@ -67,13 +63,13 @@ function begunOf(pid: number): string {
   return statusFields(pid)[19] ?? '';
 }
 
-/** What Linux says of a process, from its state on; before that is a name in parentheses. */
+/** The fields of Linux's `/proc/<pid>/stat`, starting with the state after the command name. */
 function statusFields(pid: number): readonly string[] {
   const text = told(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
   return text.slice(text.lastIndexOf(')') + 2).split(' ');
 }
 
-/** Other systems have no such files. */
+/** Returns an empty string on errors, because only Linux has `/proc`. */
 function told(ask: () => string): string {
   try {
     return ask();

@@ -17,11 +17,15 @@ const parts = 'map: () => {}, reduce: () => 7';
 
 describe('an app', () => {
   it.each([
-    ['by its parts', 'named.mjs', 'export const map = () => {}; export const reduce = () => 7;'],
-    ['as a whole', 'whole.mjs', `export default { ${parts} };`],
+    [
+      'as named functions',
+      'named.mjs',
+      'export const map = () => {}; export const reduce = () => 7;',
+    ],
+    ['as a default object', 'whole.mjs', `export default { ${parts} };`],
     ['as CommonJS', 'common.cjs', `module.exports = { ${parts} };`],
     [
-      'as CommonJS that a compiler has made of a default export',
+      'as a default export compiled to CommonJS',
       'compiled.cjs',
       "Object.defineProperty(exports, '__esModule', { value: true });" +
         `exports.other = 1; exports.default = { ${parts} };`,
@@ -32,24 +36,24 @@ describe('an app', () => {
   });
 
   it.each([
-    ['wordCount', 'the app wordCount takes no parameters, nor size'],
-    ['grep', 'the app grep: its parameter is pattern, and not size'],
-  ])('that ships refuses parameters that it does not have: %s', async (app, line) => {
+    ['wordCount', 'the app wordCount takes no parameters, but got size'],
+    ['grep', 'the app grep: unknown parameter size; expected pattern'],
+  ])('that is built in rejects unknown parameters: %s', async (app, line) => {
     await expect(loadApp(app, { size: '1' })).rejects.toThrow(line);
   });
 
-  it('is made with what the job wants of it', async () => {
+  it('is created with the parameters of the job', async () => {
     const text = `export default ({ answer }) => ({ map() {}, reduce: () => answer });`;
     const app = await loadApp(moduleOf('made.mjs', text), { answer: 'yes' });
     expect(app.reduce('key', [])).toBe('yes');
   });
 
   it.each([
-    ['export const reduce = 1;', 'it exports no function map'],
-    ['export const map = () => {};', 'it exports no function reduce'],
-    [`export default { ${parts}, reads: 'pages' };`, "its reads is neither 'contents' nor 'lines'"],
-  ])('is refused, where it is none: %s', async (text, reason) => {
+    ['export const reduce = 1;', 'it does not export a function named map'],
+    ['export const map = () => {};', 'it does not export a function named reduce'],
+    [`export default { ${parts}, reads: 'pages' };`, "`reads` must be 'contents' or 'lines'"],
+  ])('is rejected if invalid: %s', async (text, reason) => {
     const file = moduleOf(`none${text.length}.mjs`, text);
-    await expect(loadApp(file)).rejects.toThrow(`${file} is no app: ${reason}`);
+    await expect(loadApp(file)).rejects.toThrow(`${file} is not an app: ${reason}`);
   });
 });

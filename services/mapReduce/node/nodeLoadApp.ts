@@ -1,4 +1,4 @@
-/** Finds the module of an app, and looks whether it is one. */
+/** Loads an app's module and validates its exports. */
 import { existsSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { appFlaw, type MakeApp, type MapReduceApp, type Parameters } from '../app.js';
@@ -6,10 +6,10 @@ import { reasonOf } from '../job/assignment.js';
 import { importModule } from './nodeImportModule.js';
 import { placed } from './nodeThrownPlace.js';
 
-/** The apps that ship, by the names under which they are asked for. */
+/** The names of the built-in apps. */
 export const shippedApps = ['wordCount', 'indexer', 'grep', 'sort', 'invertedIndex'] as const;
 
-/** Why an app cannot be had: what, where, and what to do; one line. */
+/** An app could not be loaded. The one-line message names the problem and a remedy. */
 export class AppRefused extends Error {
   constructor(line: string, options?: ErrorOptions) {
     super(line, options);
@@ -18,8 +18,7 @@ export class AppRefused extends Error {
 }
 
 /**
- * The app of this name that ships, or the module in this file, by its whole path. Rejects with
- * {@link AppRefused}.
+ * Loads a built-in app by name, or a module by its absolute path. Rejects with {@link AppRefused}.
  */
 export async function loadApp(app: string, parameters: Parameters = {}): Promise<MapReduceApp> {
   const isShipped = (shippedApps as readonly string[]).includes(app);
@@ -33,13 +32,13 @@ export async function loadApp(app: string, parameters: Parameters = {}): Promise
   const given = appFlaw(named) === undefined ? named : (defaultOf(whole) ?? named);
   const candidate = typeof given === 'function' ? made(app, given as MakeApp, parameters) : given;
   const flaw = appFlaw(candidate);
-  if (flaw !== undefined) throw new AppRefused(`${fileURLToPath(url)} is no app: ${flaw}`);
+  if (flaw !== undefined) throw new AppRefused(`${fileURLToPath(url)} is not an app: ${flaw}`);
   const [name] = typeof given === 'function' ? [] : Object.keys(parameters);
-  if (name !== undefined) throw new AppRefused(`the app ${app} takes no parameters, nor ${name}`);
+  if (name !== undefined) throw new AppRefused(`the app ${app} takes no parameters, but got ${name}`);
   return candidate as MapReduceApp;
 }
 
-/** What compilers make of a default export where they write CommonJS lies one deeper. */
+/** Unwraps the nested default export that compilers generate for CommonJS. */
 function defaultOf(whole: unknown): unknown {
   const { __esModule: isCompiled, default: inner } = (whole ?? {}) as Record<string, unknown>;
   return isCompiled === true ? inner : whole;
@@ -56,11 +55,11 @@ function made(app: string, make: MakeApp, parameters: Parameters): MapReduceApp 
 function assertLoadable(path: string): void {
   if (!existsSync(path)) {
     const shipped = shippedApps.join(', ');
-    throw new AppRefused(`there is no app ${path}: name a file, or one that ships (${shipped})`);
+    throw new AppRefused(`there is no app ${path}: name a file or a built-in app (${shipped})`);
   }
 }
 
-/** Whether nobody here knows what to do with TypeScript: neither this Node nor a loader. */
+/** Whether an import failed because neither Node nor a loader handles TypeScript. */
 function isTyped(error: unknown): boolean {
   const { code, message } = error as NodeJS.ErrnoException;
   return code === 'ERR_UNKNOWN_FILE_EXTENSION' && /\.[mc]?ts\b/iu.test(message);

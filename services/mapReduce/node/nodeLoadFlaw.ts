@@ -1,7 +1,7 @@
 /**
- * Where a module does not compile. Node keeps that to itself when a module is imported, and says it
- * only where nobody catches the error: so another process is let to run into it. It runs nothing of
- * the module, nor of those that it imports, as all of them are compiled before.
+ * Locates the syntax error in a module that failed to load. Node prints the location only for an
+ * uncaught error, so a child process imports the module again. That runs no user code, because all
+ * imported modules are compiled before any is evaluated.
  */
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
@@ -10,10 +10,10 @@ import { reasonOf } from '../job/assignment.js';
 import { inheritedFlags } from './nodeInheritedFlags.js';
 import { pathOf, placed } from './nodeThrownPlace.js';
 
-/** Where it takes longer, the place stays unknown, ms. */
+/** Timeout for the child process, in ms. After it, the location stays unknown. */
 const patienceMs = 20_000;
 
-/** Why a module cannot be loaded, with the place of that as far as it is known; one line. */
+/** Describes in one line why a module cannot be loaded, with the source location if known. */
 export function loadFlaw(file: string, cause: unknown): string {
   const known = placed(cause);
   if (known !== cause || !(cause instanceof SyntaxError)) return reasonOf(known);
@@ -21,7 +21,7 @@ export function loadFlaw(file: string, cause: unknown): string {
   return place === undefined ? cause.message : `${cause.message} (${place})`;
 }
 
-/** File and line; undefined where they are not found. */
+/** Returns the file and line of the syntax error, if Node reports them. */
 function syntaxPlace(url: string): string | undefined {
   const program = `await import(${JSON.stringify(url)})`;
   const flags = [...inheritedFlags(process.execArgv), '--input-type=module', '-e', program];

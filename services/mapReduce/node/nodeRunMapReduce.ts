@@ -1,6 +1,6 @@
 /**
- * A whole job as one call, from its files to its outputs. Unless a cluster is named, its
- * coordinator is in this process, and its workers are processes of this one.
+ * Runs a whole job with one call. Unless a cluster is given, the coordinator runs in this process
+ * and the workers are its child processes.
  */
 import { existsSync, rmdirSync } from 'node:fs';
 import { type Cluster, createCluster } from '../../../actors/cluster.js';
@@ -17,50 +17,50 @@ import { assertWorkers, runWorkersAt } from './nodeRunWorkers.js';
 import { type JobRequest, planOf, submit } from './nodeSubmit.js';
 import { ownWorkers } from './nodeWorkerCount.js';
 
-/** Time passes also where nothing happens, ms. */
+/** The interval of progress reports while nothing changes, in ms. */
 const tickMs = 1_000;
 
 export interface MapReduceOptions extends JobRequest {
-  /** The cluster that runs it; without one, a coordinator of this process, for this job alone. */
+  /** The cluster that coordinates the job. Default: a temporary coordinator in this process. */
   readonly cluster?: Entrance | undefined;
-  /** Worker processes: one a processor; where there is a cluster 0, as it may have its own. */
+  /** The number of worker processes. Default: one per processor, or 0 if a cluster is given. */
   readonly workers?: number | undefined;
-  /** In each worker, pairs in memory take about so much, bytes (64 MiB). */
+  /** The approximate size of each worker's buffer for pairs, in bytes. Default: 64 MiB. */
   readonly memoryBytes?: number | undefined;
-  /** Takes how far it is, after each change and once a second. */
+  /** Called with the progress after each change, and once a second. */
   readonly onProgress?: ((progress: JobProgress) => void) | undefined;
-  /** Takes a line for each thing that was removed, as a run that was killed had left it. */
+  /** Called with a message for each orphaned job folder that was removed. */
   readonly onCleared?: ((line: string) => void) | undefined;
-  /** Ends the submission; `runMapReduce` also cancels the job with it. */
+  /** Aborts the submission. In `runMapReduce` it also cancels the job. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface MapReduceResult {
   readonly job: string;
-  /** The paths of the outputs, in their order. */
+  /** The paths of the output files, in partition order. */
   readonly outputs: readonly string[];
   readonly skipped: readonly LeftOut[];
-  /** How far it was in the end, and how long it took. */
+  /** The final task counts and the elapsed time. */
   readonly progress: JobProgress;
 }
 
-/** A job that is under way. */
+/** A running job. */
 export interface MapReduceRun {
   /** The name of the job. */
   readonly job: string;
   readonly plan: JobPlan;
   /**
-   * Settles when the job has ended and nothing of it is left in this process. Rejects with
-   * {@link JobFailed}, {@link JobCancelled} or `WorkersFailed`; then there are no outputs.
+   * Settles when the job has ended and this process has cleaned up. Rejects with {@link JobFailed},
+   * {@link JobCancelled} or `WorkersFailed`, in which case there are no outputs.
    */
   readonly ended: Promise<MapReduceResult>;
-  /** Asks for its end without outputs. One that publishes is over in a moment, and goes on. */
+  /** Requests cancellation. A job that is already publishing runs to completion. */
   cancel(): void;
-  /** Leaves a job on a cluster alone: it goes on, without the workers of this process. */
+  /** Detaches from a job on a cluster. The job continues without this process's workers. */
   leave(): Promise<void>;
 }
 
-/** The job has failed: which task, and why, one line. No output is left. */
+/** The job failed and left no output. The message names the task and the reason. */
 export class JobFailed extends Error {
   constructor(reason: string) {
     super(`the job failed: ${reason}`);
@@ -68,7 +68,7 @@ export class JobFailed extends Error {
   }
 }
 
-/** Somebody has cancelled the job. No output is left. */
+/** The job was cancelled and left no output. */
 export class JobCancelled extends Error {
   constructor() {
     super('the job was cancelled; no output was left');
@@ -77,10 +77,10 @@ export class JobCancelled extends Error {
 }
 
 /**
- * Runs a job, and answers its outputs. When the signal aborts the job is cancelled, and this
- * rejects with the signal's reason. Rejects with `JobRefused` or `AppRefused` before anything
- * begins, with {@link JobFailed}, {@link JobCancelled} or `WorkersFailed` where the job has come to
- * nothing, and with a `RaftError` where the cluster was not reached. No output is left then.
+ * Runs a job and returns its outputs. If the signal aborts, cancels the job and rejects with the
+ * signal's reason. Rejects with `JobRefused` or `AppRefused` before the job starts; with {@link
+ * JobFailed}, {@link JobCancelled} or `WorkersFailed` if it does not succeed; and with a
+ * `RaftError` if the cluster is unreachable. No output is left in these cases.
  */
 export async function runMapReduce(options: MapReduceOptions): Promise<MapReduceResult> {
   const { signal } = options;
@@ -99,9 +99,9 @@ export async function runMapReduce(options: MapReduceOptions): Promise<MapReduce
 }
 
 /**
- * Begins a job, and answers once it is submitted. Rejects with `JobRefused` or `AppRefused`
- * where something is wrong with it, with a `RaftError` where the cluster was not reached, and with
- * the reason of the signal; nothing is left behind then.
+ * Submits a job and returns a handle to it. Rejects, leaving nothing behind, with `JobRefused` or
+ * `AppRefused` for an invalid request, with a `RaftError` if the cluster is unreachable, or with
+ * the signal's reason.
  */
 export async function startMapReduce(options: MapReduceOptions): Promise<MapReduceRun> {
   const { cluster, onCleared, signal } = options;
@@ -123,32 +123,32 @@ export async function startMapReduce(options: MapReduceOptions): Promise<MapRedu
   }
 }
 
-/** What came from standard input is in a file of this machine. */
+/** Rejects piped input, whose temporary file the cluster's workers cannot read. */
 function assertShared({ files }: JobPlan): void {
   const own = files.flatMap((file) => file.parts ?? [file]).find(({ path }) => path !== undefined);
   if (own === undefined) return;
   const remedy = 'write it to a file that all workers of the cluster see';
-  throw new JobRefused(`the input ${own.name} can be read here only: ${remedy}`);
+  throw new JobRefused(`the input ${own.name} is only readable on this machine: ${remedy}`);
 }
 
-/** A coordinator in this process, for this job alone, which keeps everything in memory. */
+/** Creates an in-memory coordinator in this process, for one job. */
 function ownCluster(): Promise<Cluster<any, any, any, any>> {
   return createCluster({ servers: 1, stateMachine: mapReduceMachines });
 }
 
 function workerCount({ cluster, workers }: MapReduceOptions): number {
   const count = workers ?? (cluster === undefined ? ownWorkers() : 0);
-  // Without a cluster there is nobody else to do anything.
+  // Without a cluster there are no other workers, so at least one is needed.
   assertWorkers(count, cluster === undefined ? 1 : 0);
   return count;
 }
 
-/** Its folder may hold what others have put there meanwhile. */
+/** Removes a folder only if it is empty, because other programs may have written to it. */
 function removeEmpty(folder: string): void {
   try {
     rmdirSync(folder);
   } catch {
-    // It is not empty, or was never made.
+    // The folder is not empty, or was never created.
   }
 }
 
@@ -157,7 +157,7 @@ interface Parts extends MapReduceOptions {
   readonly plan: JobPlan;
   readonly job: string;
   readonly connection: JobsConnection;
-  /** Whether its coordinator lives and dies with this process. */
+  /** Whether the coordinator runs in this process. */
   readonly isOwn: boolean;
   readonly isNewFolder: boolean;
 }
@@ -175,13 +175,13 @@ class Run implements MapReduceRun {
     this.job = parts.job;
     this.plan = parts.plan;
     this.ended = this.#run();
-    // Whoever leaves it need not look at how it ends.
+    // A caller that detaches never awaits `ended`, so avoid an unhandled rejection.
     this.ended.catch(() => {});
   }
 
   cancel(): void {
     const { connection, job } = this.#parts;
-    // Where that cannot be told, whoever waits goes on waiting, and may ask again.
+    // If the request fails, `ended` stays pending and the caller may cancel again.
     jobAt(connection, job)
       .execute({ type: 'cancel' })
       .catch(() => {});
@@ -199,7 +199,7 @@ class Run implements MapReduceRun {
     const working = runWorkersAt(connection, { workers, memoryBytes, signal });
     let last: JobSnapshot | undefined;
     try {
-      // Workers only end before the job does where they fail.
+      // The workers end before the job only if they fail.
       last = await Promise.race([watched.ended, working.then(() => undefined)]);
       return this.#result(last);
     } finally {
@@ -211,7 +211,7 @@ class Run implements MapReduceRun {
     }
   }
 
-  /** Tells of the progress, and answers the job as it ended; undefined where it is left. */
+  /** Reports progress. `ended` resolves with the final snapshot, or undefined after `leave`. */
   #watched() {
     const { connection, job, onProgress = () => {} } = this.#parts;
     let latest: JobSnapshot | undefined;
@@ -238,9 +238,9 @@ class Run implements MapReduceRun {
 
   #result(snapshot: JobSnapshot | undefined): MapReduceResult {
     const { job, plan } = this;
-    if (snapshot === undefined) throw new Error(`job ${job} was left; it goes on`);
+    if (snapshot === undefined) throw new Error(`detached from job ${job}, which is still running`);
     const progress = jobProgress(snapshot, Date.now());
-    if (progress.state === 'failed') throw new JobFailed(progress.failure ?? 'it does not say why');
+    if (progress.state === 'failed') throw new JobFailed(progress.failure ?? 'unknown reason');
     if (progress.state !== 'done') throw new JobCancelled();
     const folder = new JobFolder(plan.outFolder, job);
     const outputs = Array.from({ length: plan.reduceCount }, (_, at) => folder.output(at));
@@ -248,7 +248,7 @@ class Run implements MapReduceRun {
     return { job, outputs, skipped, progress };
   }
 
-  /** What it has made and nobody needs. A job that was left still needs its folder. */
+  /** Removes temporary folders. A detached job still needs its folder. */
   #clean(last: JobSnapshot | undefined): void {
     const { plan, job, isOwn, isNewFolder } = this.#parts;
     if (isOwn || (last !== undefined && last.value !== 'done')) discardJobFolder(plan, job);

@@ -1,7 +1,6 @@
 /**
- * Runs workers for a cluster, each with a process of its own for its tasks: what an app does there
- * is no danger to the worker, which ends a process that would not come back, and begins another
- * one.
+ * A pool of workers for a cluster. Each worker runs its tasks in a child process, which isolates it
+ * from the app. A process that crashes or hangs is replaced.
  */
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
@@ -15,38 +14,38 @@ import { work } from './nodeWorker.js';
 import { workersMax } from './nodeWorkerCount.js';
 import { takeWorkerProcess, type WorkerProcess } from './nodeWorkerProcess.js';
 
-/** Between the end of a process and the next one, ms. */
+/** The delay before a dead process is replaced, in ms. */
 const pauseMs = 100;
-/** So many that end before they have begun to work, one after another, are no accident. */
+/** The pool gives up after this many consecutive processes die during startup. */
 const stillbornMax = 5;
 
 export interface RunWorkersOptions {
   readonly cluster: Entrance;
-  /** How many processes, up to 256. */
+  /** The number of worker processes, up to 256. */
   readonly workers: number;
-  /** Of each, pairs in memory take about so much, bytes (64 MiB). */
+  /** The approximate size of each worker's buffer for pairs, in bytes. Default: 64 MiB. */
   readonly memoryBytes?: number | undefined;
-  /** Ends them, whatever they are at. */
+  /** Kills the workers, even during a task. */
   readonly signal: AbortSignal;
-  /** A worker process has ended by itself, and why; another one follows. */
+  /** Called with the reason when a worker process has ended and will be replaced. */
   readonly onLost?: ((reason: string) => void) | undefined;
 }
 
 type CrewOptions = Omit<RunWorkersOptions, 'cluster'>;
 
-/** Workers end before they have begun to work: there is no use in going on. */
+/** Worker processes repeatedly died during startup. */
 export class WorkersFailed extends Error {
   constructor(reason: string) {
-    super(`workers end before they begin: ${reason}`);
+    super(`workers keep failing at startup: ${reason}`);
     this.name = 'WorkersFailed';
   }
 }
 
 /**
- * Runs worker processes for a cluster until the signal aborts, and answers when they are gone. One
- * that ends is followed by another one; where the cluster is not there, they wait for it. Rejects
- * with {@link WorkersFailed}, and with {@link JobRefused} for options that cannot be used, or a
- * cluster that has no jobs.
+ * Runs worker processes for a cluster until the signal aborts, and resolves when they have exited.
+ * Dead processes are replaced, and workers wait for an unreachable cluster. Rejects with {@link
+ * WorkersFailed}, or with {@link JobRefused} for invalid options or a cluster that does not run
+ * jobs.
  */
 export async function runWorkers(options: RunWorkersOptions): Promise<void> {
   const connection = connectTo(options.cluster);
@@ -57,7 +56,7 @@ export async function runWorkers(options: RunWorkersOptions): Promise<void> {
   }
 }
 
-/** The same for whoever has a way to the cluster. */
+/** Like {@link runWorkers}, over an existing connection. */
 export async function runWorkersAt(
   connection: ActorConnection,
   options: CrewOptions,
@@ -68,7 +67,7 @@ export async function runWorkersAt(
   options.signal.addEventListener('abort', stop);
   if (options.signal.aborted) stop();
   const kept = Array.from({ length: options.workers }, () => crew.keepOne());
-  // Also with no worker at all it lasts until then.
+  // Wait for the signal even with zero workers.
   const all = [crew.stopped, ...kept];
   try {
     await Promise.all(all);
@@ -79,7 +78,7 @@ export async function runWorkersAt(
   }
 }
 
-/** Throws {@link JobRefused} for what is no number of workers. */
+/** Throws {@link JobRefused} for an invalid worker count. */
 export function assertWorkers(count: number, least = 0): void {
   if (Number.isSafeInteger(count) && count >= least && count <= workersMax) return;
   throw new JobRefused(`workers: give a whole number from ${least} to ${workersMax}, not ${count}`);
@@ -97,7 +96,7 @@ class Crew {
     this.#connection = connection;
     this.#options = options;
     this.#ends = new JobEnds(connection);
-    // Each worker listens, and more than once.
+    // Every worker adds several abort listeners.
     setMaxListeners(0, this.#stop.signal);
     this.stopped = new Promise((resolve) => {
       this.#stop.signal.addEventListener('abort', () => resolve());
@@ -108,12 +107,12 @@ class Crew {
     this.#stop.abort();
   }
 
-  /** Keeps one worker at work until all are stopped, with one process after the other. */
+  /** Runs one worker until the pool stops, replacing its process whenever that ends. */
   async keepOne(): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
       const process = takeWorkerProcess();
-      const end = (): void => process.end('nobody needs it');
+      const end = (): void => process.end('it is no longer needed');
       signal.addEventListener('abort', end);
       try {
         if (await process.begun) await this.#work(process);
@@ -128,7 +127,7 @@ class Crew {
     }
   }
 
-  /** Has tasks done for as long as the process is there. */
+  /** Runs tasks until the process ends. */
   async #work(process: WorkerProcess): Promise<void> {
     const worker = randomUUID();
     let unlisten = (): void => {};
@@ -141,7 +140,7 @@ class Crew {
         perform: (jobName) => (assignment) => this.#perform(process, jobName, assignment),
         onJob: (name) => {
           unlisten();
-          const end = (): void => process.end('its job is over');
+          const end = (): void => process.end('its job has ended');
           unlisten = name === undefined ? () => {} : this.#ends.listen(name, end);
         },
       });
@@ -150,10 +149,10 @@ class Crew {
     }
   }
 
-  /** An app that never returns hears nothing: all that helps is to end its process. */
+  /** Runs a task with a time limit. A hung app can only be stopped by killing its process. */
   async #perform(process: WorkerProcess, jobName: string, assignment: Assignment): Promise<void> {
     const { taskLimitMs } = assignment.plan;
-    const reason = `it was at one task for ${taskLimitMs} ms, which is the limit`;
+    const reason = `one task reached the time limit of ${taskLimitMs} ms`;
     const timer = setTimeout(() => process.end(reason), taskLimitMs);
     const { memoryBytes: bytesMax } = this.#options;
     try {

@@ -40,7 +40,7 @@ const planned = (parameters = {}) =>
     reduceCount: 2,
   });
 
-/** The same connection, where events of this type are refused. */
+/** A connection to the cluster that rejects events of the given type. */
 function refusing(type: string): ActorConnection {
   return {
     execute(command, options) {
@@ -62,7 +62,7 @@ describe('a job that is submitted', () => {
     expect(readdirSync(out)).toEqual([`.mapreduce-${name}`]);
   });
 
-  it('keeps another one out of its folder', async () => {
+  it('keeps another job out of its output folder', async () => {
     const both = await Promise.all([planned(), planned()]);
     const ended = await Promise.allSettled(both.map((plan) => submit(cluster, plan)));
     const refused = ended.filter(({ status }) => status === 'rejected');
@@ -73,7 +73,7 @@ describe('a job that is submitted', () => {
     expect(await jobs()).toHaveLength(1);
   });
 
-  it('removes what a job has left that is over, and asks its cluster for that', async () => {
+  it('removes the folder of a job that has ended on the cluster', async () => {
     const before = await submit(cluster, await planned());
     await jobAt(cluster, before).execute({ type: 'cancel' });
     const onCleared = vi.fn();
@@ -84,7 +84,7 @@ describe('a job that is submitted', () => {
     ]);
   });
 
-  it('leaves nothing where it could not be submitted, or posted', async () => {
+  it('leaves nothing behind if submitting or posting fails', async () => {
     const plan = await planned();
     await expect(submit(refusing('submit'), plan)).rejects.toThrow('not now');
     await expect(submit(refusing('post'), plan)).rejects.toThrow('not now');
@@ -92,7 +92,7 @@ describe('a job that is submitted', () => {
     expect(await jobs()).toEqual([]);
   });
 
-  it('leaves nothing where that was given up', async () => {
+  it('leaves nothing behind if aborted', async () => {
     const signal = AbortSignal.abort(new Error('given up'));
     await expect(submit(cluster, await planned(), { signal })).rejects.toThrow('given up');
     expect(readdirSync(out)).toEqual([]);
@@ -115,8 +115,8 @@ describe('an app that throws', () => {
   it.each([
     ['in its map', 'throw new Error("no good")', ''],
     ['in its reduce', 'emit("a", 1)', 'null.x'],
-    ['as it emits what is no pair', 'emit("a", Number.NaN)', ''],
-  ])('%s is told with the place of that', async (_, map, reduce) => {
+    ['by emitting an invalid pair', 'emit("a", Number.NaN)', ''],
+  ])('%s is reported with its source location', async (_, map, reduce) => {
     const app = path.join(folder, `${randomUUID()}.mjs`);
     const lines = [
       'export function map(_, text, emit) {',
@@ -137,8 +137,8 @@ describe('an app that throws', () => {
   });
 });
 
-describe('a job that has only a task at which somebody is', () => {
-  /** Two jobs, and a worker for them; of the first somebody has the only task, in time or late. */
+describe('a job whose only task is already running', () => {
+  /** Runs a worker for two jobs. Another worker holds the first job's only task. */
   const workedOn = async (taskTimeoutMs: number, run: (first: string, next: string) => unknown) => {
     const first = await submit(cluster, { ...(await planned()), taskTimeoutMs });
     await jobAt(cluster, first).execute({ type: 'ask', worker: 'endless' });
@@ -155,12 +155,12 @@ describe('a job that has only a task at which somebody is', () => {
     await working;
   };
 
-  it('does not keep workers from the next one', async () => {
+  it('does not keep workers from the next job', async () => {
     await workedOn(60_000, (_, next) => over(next));
     expect(outputs(path.join(folder, 'other'))).toEqual(['a 2', 'b 1']);
   });
 
-  it('comes after the next one where that task is late', async () => {
+  it('is retried after the next job if that task has timed out', async () => {
     const endedMs: number[] = [];
     await workedOn(1, async (...names) => {
       for (const name of names) {
@@ -172,7 +172,7 @@ describe('a job that has only a task at which somebody is', () => {
   });
 });
 
-/** Answers once a job has ended. */
+/** Resolves when a job has ended. */
 function over(name: string): Promise<void> {
   return becomes(name, ({ status }) => status !== 'active');
 }
@@ -188,7 +188,7 @@ function becomes(name: string, isSo: (snapshot: JobSnapshot) => boolean): Promis
 }
 
 describe('cancelling a job', () => {
-  it('takes it from the board, and removes its folder; once more does no harm', async () => {
+  it('removes it from the board and deletes its folder, idempotently', async () => {
     const name = await submit(cluster, await planned());
     await cancelJob(cluster, name);
     expect((await jobAt(cluster, name).read()).value).toBe('cancelled');
@@ -197,11 +197,11 @@ describe('cancelling a job', () => {
     await cancelJob(cluster, name);
   });
 
-  it('is refused where there is no such job', async () => {
+  it('is rejected for an unknown job', async () => {
     await expect(cancelJob(cluster, 'unheard')).rejects.toThrow('there is no job unheard');
   });
 
-  it('is refused where it is done', async () => {
+  it('is rejected for a completed job', async () => {
     const name = await submit(cluster, await planned());
     const stop = new AbortController();
     const working = runWorker({ connection: cluster, signal: stop.signal });
@@ -216,12 +216,12 @@ describe('cancelling a job', () => {
 describe('a plan', () => {
   it.each<[string, object, string]>([
     ['no input', { files: [] }, 'name at least one file'],
-    ['no output', { reduceCount: 0 }, 'reduceCount: 0 is no amount'],
+    ['no output', { reduceCount: 0 }, 'reduceCount: 0 is not a positive integer'],
     ['too many outputs', { reduceCount: 1_001 }, 'at most 1000 outputs'],
     ['an input that is not there', { files: ['none'] }, 'the input none cannot be read'],
     ['an unknown encoding', { encoding: 'latin0' }, 'latin0 is not known'],
-    ['a separator that ends lines', { separator: '\n' }, 'without a line end'],
-  ])('with %s is refused', async (_, wrong, line) => {
+    ['a separator with a line break', { separator: '\n' }, 'without line breaks'],
+  ])('with %s is rejected', async (_, wrong, line) => {
     const words = path.join(folder, 'words');
     const request = { app: slow, files: [words], outFolder: out, ...wrong };
     const refused = await planOf(request).catch((error: unknown) => error);
@@ -229,7 +229,7 @@ describe('a plan', () => {
     expect(String(refused)).toContain(line);
   });
 
-  it('is refused where any output lies in its folder, also beyond its own', async () => {
+  it('is rejected if the output folder contains any output file', async () => {
     mkdirSync(out);
     for (const name of ['mr-out-of-order', 'mr-out-7']) writeFileSync(path.join(out, name), '');
     await expect(planned()).rejects.toThrow(/mr-out-7 exists already/u);
@@ -237,7 +237,7 @@ describe('a plan', () => {
     expect(await planned()).toMatchObject({ reduceCount: 2 });
   });
 
-  it('has nothing in it but what belongs to one', async () => {
+  it('contains no extra fields of the request', async () => {
     const request = { ...(await planned()), files: [path.join(folder, 'words')], token: 'secret' };
     expect(await planOf(request)).not.toHaveProperty('token');
   });

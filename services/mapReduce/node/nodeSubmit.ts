@@ -1,6 +1,5 @@
 /**
- * From what a person asks for to a job on the board: looks at everything that can be wrong before
- * anything begins, and leaves nothing behind if something is.
+ * Validates a job request, turns it into a plan and submits it. A failure leaves nothing behind.
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
@@ -22,18 +21,18 @@ import {
 } from './nodeJobFolders.js';
 import { loadApp, shippedApps } from './nodeLoadApp.js';
 
-/** As people give it: paths may be relative to where this process is. */
+/** A job as the user specifies it. Paths may be relative to the working directory. */
 export interface JobRequest
   extends Partial<Omit<JobPlan, 'app' | 'files' | 'inFolder' | 'outFolder'>> {
-  /** A file, or the name of one that ships. */
+  /** The path of a module, or the name of a built-in app. */
   readonly app: string;
   readonly parameters?: Parameters;
-  /** Files, folders, or `-` for standard input, which is only for workers of this machine. */
+  /** Files, folders, or `-` for standard input, which only local workers can read. */
   readonly files: readonly string[];
   readonly outFolder: string;
 }
 
-/** What a plan takes over as it is. */
+/** The options that are copied from the request to the plan unchanged. */
 const parts = [
   ...(Object.keys(planDefaults) as (keyof typeof planDefaults)[]),
   'separator',
@@ -41,8 +40,8 @@ const parts = [
 ] as const;
 
 /**
- * A plan in which nothing is wrong. Rejects with {@link JobRefused}, or `AppRefused`; and with the
- * reason of the signal, which ends the reading of standard input.
+ * Builds a validated plan. Rejects with {@link JobRefused}, `AppRefused`, or the reason of the
+ * signal, which aborts the reading of standard input.
  */
 export async function planOf(request: JobRequest, signal?: AbortSignal): Promise<JobPlan> {
   const { app, files, outFolder, parameters = {} } = request;
@@ -68,16 +67,17 @@ export async function planOf(request: JobRequest, signal?: AbortSignal): Promise
   return plan;
 }
 
-/** What old servers would not look at. */
+/** Validates the text options here, because older servers do not. */
 function assertTextual({ encoding, separator = ' ' }: JobRequest): void {
-  if (!/^[^\r\n]+$/u.test(separator)) throw new JobRefused('separator: a text without a line end');
+  if (!/^[^\r\n]+$/u.test(separator))
+    throw new JobRefused('separator: must be non-empty, without line breaks');
   if (isEncoding(encoding)) return;
-  throw new JobRefused(`encoding: ${encoding} is not known; latin1 is, for one`);
+  throw new JobRefused(`encoding: ${encoding} is not known; an example is latin1`);
 }
 
 /**
- * What is there already is somebody's. Outputs beyond those of this plan count too: whoever reads
- * all that lie there would read two jobs as one.
+ * Rejects an output folder that contains any output file, even one that this job would not
+ * overwrite: a reader would take the outputs of two jobs for one.
  */
 function assertFree({ outFolder }: JobPlan): void {
   const name = namesIn(outFolder).find(isOutputName);
@@ -87,18 +87,17 @@ function assertFree({ outFolder }: JobPlan): void {
 }
 
 export interface SubmitOptions {
-  /** Whether the job lives and dies with this process, as its coordinator does (false). */
+  /**
+   * Whether the coordinator, and so the job, lives only as long as this process. Default: false.
+   */
   readonly isOwn?: boolean;
-  /** Takes a line for each thing that was removed, as a process that was killed had left it. */
+  /** Called with a message for each orphaned job folder that was removed. */
   readonly onCleared?: ((line: string) => void) | undefined;
-  /** Gives up: then there is no job. */
+  /** Aborts the submission, leaving no job. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/**
- * Posts the job, and answers its name. Rejects with {@link JobRefused}, and with what the
- * connection rejects with.
- */
+/** Submits the job and returns its name. Rejects with {@link JobRefused} or a connection error. */
 export async function submit(
   connection: ActorConnection,
   plan: JobPlan,
@@ -110,7 +109,7 @@ export async function submit(
     const folder = new JobFolder(outFolder, name);
     attempt(`the folder ${outFolder} cannot be written`, () => makeJobFolder(folder, isOwn));
     if (!isOwn) for (const line of await clearEnded(connection, outFolder)) onCleared(line);
-    // Its own folder is there by now: of two that come at a time each sees the other.
+    // This job's folder already exists, so two concurrent submissions see each other.
     for (const line of clearOutFolder(outFolder, name)) onCleared(line);
     await post(connection, plan, name, signal);
   } catch (error) {
@@ -120,11 +119,11 @@ export async function submit(
   return name;
 }
 
-/** Removes what is left of jobs that this cluster knows to be over, and answers a line for each. */
+/** Removes the folders of jobs that have ended on this cluster, and returns a message for each. */
 async function clearEnded(connection: ActorConnection, outFolder: string): Promise<string[]> {
   const cleared: string[] = [];
   for (const name of jobsWithFolders(outFolder)) {
-    // One that it does not know may be of another cluster.
+    // An unknown job reads as active and is kept, because it may belong to another cluster.
     const { status, value } = await jobAt(connection, name).read();
     if (status === 'active') continue;
     removeJobFolder({ outFolder }, name);
@@ -144,7 +143,7 @@ async function post(
   try {
     await boardAt(connection).execute({ type: 'post', job: name }, { signal });
   } catch (error) {
-    // It may be on the board all the same, and nobody is to work for nothing.
+    // The post may have succeeded anyway, so cancel the job to avoid wasted work.
     await job.execute({ type: 'cancel' }, { timeoutMs: 1_000 }).catch(() => {});
     throw error;
   }

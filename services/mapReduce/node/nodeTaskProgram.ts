@@ -1,6 +1,6 @@
 /**
- * What runs in a worker process: the tasks that it is given, one after the other. Whoever has made
- * it asks for them and reports them, so that it needs nothing but files, and is there at once.
+ * The entry point of a worker process. It runs the tasks that its parent sends, one at a time. The
+ * parent talks to the cluster, so this process needs only files and starts quickly.
  */
 import process from 'node:process';
 import { type Assignment, RecordFailure, reasonOf } from '../job/assignment.js';
@@ -10,19 +10,21 @@ import { perform } from '../tasks/nodePerform.js';
 import { endWithParent } from './nodeEndWithParent.js';
 import { placed } from './nodeThrownPlace.js';
 
-/** What the process is told. */
+/** A message from the parent: the task to run. */
 export interface TaskOrder {
   readonly jobName: string;
-  /** Pairs in memory take about so much, bytes; 64 MiB if not given. */
+  /** The approximate size of the buffer for pairs, in bytes. Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
   readonly assignment: Assignment;
 }
 
-/** What it tells. */
+/** A message to the parent. */
 export type TaskReport =
-  /** It takes tasks from now on. */
+  /** The process is ready for tasks. */
   | { readonly type: 'ready' }
-  /** All of the task is on disk; it is told by its token, as an app may send messages, too. */
+  /**
+   * The task's output is durable. The token distinguishes this from messages that the app sends.
+   */
   | { readonly type: 'done'; readonly token: number }
   | {
       readonly type: 'failed';
@@ -30,11 +32,11 @@ export type TaskReport =
       readonly reason: string;
       readonly record?: ByteRange | undefined;
     }
-  /** The process ends with this, which nobody has caught. */
+  /** The process is exiting because of an uncaught exception. */
   | { readonly type: 'threw'; readonly reason: string };
 
 function tell(report: TaskReport, done: () => void = () => {}): void {
-  // The one that made it may have gone; then this is over in a moment as well.
+  // The parent may have died, in which case this process is about to exit too.
   if (process.connected) process.send?.(report, () => done());
   else done();
 }
@@ -56,9 +58,9 @@ async function work({ jobName, bytesMax, assignment }: TaskOrder): Promise<void>
   }
 }
 
-// Whoever reads what the app prints may have gone.
+// The reader of the app's output may have closed the pipe.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
-// A terminal sends its signals to all processes of its group; the one that made this decides.
+// A terminal signals the whole process group. Leave the decision to the parent.
 for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
 process.once('disconnect', () => process.exit());
 process.on('uncaughtException', end);

@@ -1,17 +1,16 @@
 /**
- * What an app has thrown, with its place: whoever has written the app looks for the line, and what
- * people are told is one line, without a stack.
+ * Adds the source location to errors that an app throws, because users see one line and no stack.
  */
 import { fileURLToPath } from 'node:url';
 import { type Perform, RecordFailure } from '../job/assignment.js';
 
-/** Where the modules of this package are. */
+/** The root of this package's modules. */
 const ownUrl = new URL('../../../', import.meta.url);
 const own = fileURLToPath(ownUrl);
-/** What starts the command line lies beside them. */
+/** The command-line launcher, which is outside that root. */
 const starter = fileURLToPath(new URL('../cli/raftchart.js', ownUrl));
 
-/** Does the same, and rejects with what was thrown and its place. */
+/** Wraps `perform` so that its errors include their source location. */
 export function tellingPlace(perform: Perform): Perform {
   return async (assignment) => {
     try {
@@ -23,17 +22,19 @@ export function tellingPlace(perform: Perform): Perform {
   };
 }
 
-/** The same error, where it has no place outside of this package; else one that names it. */
+/**
+ * Appends the location in user code to an error's message. Without one, returns the error as is.
+ */
 export function placed(error: unknown): unknown {
   const place = error instanceof Error ? placeOf(error) : undefined;
   if (place === undefined) return error;
   return new Error(`${(error as Error).message} (${place})`, { cause: error });
 }
 
-/** The innermost line of a module that is no package: file, line and column. */
+/** Returns the file, line and column of the innermost stack frame that is not in a package. */
 function placeOf(error: Error): string | undefined {
   const lines = error.stack?.split('\n') ?? [];
-  // What does not compile has no frame: its place comes before all else.
+  // A compile error has no frame: its location is the first line of the stack.
   const unread = /^((?:file:|\/|[a-z]:\\).*?)(:\d+)$/iu.exec(lines[0] ?? '');
   if (unread !== null) return `${pathOf(unread[1]!)}${unread[2]}`;
   for (const line of lines) {
@@ -41,14 +42,14 @@ function placeOf(error: Error): string | undefined {
     if (frame === null) continue;
     const file = pathOf(frame[1]!);
     const isOwn = file.startsWith(own) || file === starter;
-    // A disk that is full is not the fault of whoever has emitted a pair.
+    // A system error inside this package, such as a full disk, is not the app's fault.
     if (isOwn && 'syscall' in error) return undefined;
     if (!isOwn && !file.includes('node_modules')) return `${file}${frame[2]}`;
   }
   return undefined;
 }
 
-/** Modules are told by their URL, to which loaders may have added a query. */
+/** Converts a module URL, to which a loader may have added a query, into a path. */
 export function pathOf(file: string): string {
   return file.startsWith('file:') ? fileURLToPath(file.replace(/\?.*/u, '')) : file;
 }

@@ -1,7 +1,4 @@
-/**
- * A worker as it is with files: looks at the board of its cluster, and works on the first job that
- * has something to do.
- */
+/** A worker for a whole cluster: watches the board, and works on the first job that has a task. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { SnapshotFrom } from 'xstate';
@@ -19,37 +16,37 @@ import { discardJobFolder } from './nodeJobFolders.js';
 interface Worker {
   /** A client, a server or a cluster. */
   readonly connection: ActorConnection;
-  /** Nobody else's. */
+  /** The worker's unique name. */
   readonly worker: string;
-  /** Ends it as soon as the task at hand is over; nobody hears of that any more. */
+  /** Stops the worker after its current task, without reporting that task. */
   readonly signal: AbortSignal;
-  /** Ends it too, once it is known what has become of that task. */
+  /** Stops the worker after it has reported its current task. */
   readonly leaving?: AbortSignal;
-  /** Does the tasks of the job of this name. */
+  /** Returns the function that runs the named job's tasks. */
   readonly perform: (jobName: string) => Perform;
-  /** It begins to work on this job; without one, on none. */
+  /** Called when the worker starts on a job, and with undefined when it stops. */
   readonly onJob?: (job: string | undefined) => void;
 }
 
 export interface RunWorkerOptions {
   /** A client, a server or a cluster. */
   readonly connection: ActorConnection;
-  /** Nobody else's. Made up if not given. */
+  /** The worker's unique name. Default: a random one. */
   readonly worker?: string | undefined;
-  /** Pairs in memory take about so much, bytes (64 MiB). */
+  /** The approximate size of the buffer for pairs, in bytes. Default: 64 MiB. */
   readonly memoryBytes?: number | undefined;
   readonly signal: AbortSignal;
 }
 
 /**
- * Who was not reached is asked again after so long. Where there is nothing to do, news are waited
- * for: for so long while there are jobs, and where the board is empty, ms.
+ * Delays in ms: before a failed request is retried, and the longest waits for a change while jobs
+ * have no available task and while the board is empty.
  */
 const lookMs = { again: 200, idle: 1_000, empty: 10_000 } as const;
 
 /**
- * Works for a cluster in this process, until the signal aborts: the task at hand is ended first. A
- * map that does not return, or ends its process, is nothing that this can help: `runWorkers` can.
+ * Runs tasks in this process until the signal aborts; the current task is finished first. Use
+ * `runWorkers` to be protected from a map function that hangs or exits the process.
  */
 export function runWorker(options: RunWorkerOptions): Promise<void> {
   const { worker = randomUUID(), memoryBytes: bytesMax } = options;
@@ -57,7 +54,7 @@ export function runWorker(options: RunWorkerOptions): Promise<void> {
   return work({ ...options, worker, perform: performHere });
 }
 
-/** The same for whoever has tasks done elsewhere. */
+/** The loop behind {@link runWorker}, with a custom way to run tasks. */
 export async function work(worker: Worker): Promise<void> {
   const { connection, leaving } = worker;
   const signal = leaving === undefined ? worker.signal : AbortSignal.any([leaving, worker.signal]);
@@ -81,8 +78,8 @@ function isAnyPosted({ context }: SnapshotFrom<Board>): boolean {
 }
 
 /**
- * Works on the first job with a task that nobody is at. Only where none has one it tries what is
- * late: whoever is at that may never end, and then it would not either.
+ * Works on the first job that has an unattended task, and returns whether there was any work.
+ * Timed-out tasks come last, because a task that hangs one worker may hang this one too.
  */
 async function hasWorked(
   jobs: readonly string[],
@@ -103,12 +100,12 @@ async function hasWorked(
   return false;
 }
 
-/** It was submitted before it was posted: one that is unknown has ended long ago. */
+/** Jobs are submitted before they are posted, so one without a plan ended long ago. */
 function isOver({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }
 
-/** Does a task, and the next one too unless a job that came before may have some by now. */
+/** Runs one task. Continues with more only for the first job, since earlier jobs have priority. */
 async function worked(
   jobName: string,
   isFirst: boolean,
@@ -131,7 +128,7 @@ async function worked(
   }
 }
 
-/** Nobody has to look at it again, and nothing is left of it but its outputs. */
+/** Removes a finished job from the board, and its folder unless publishing has done so. */
 async function clear(
   connection: ActorConnection,
   name: string,

@@ -10,14 +10,14 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 const cgroup = 'sys/fs/cgroup';
 
 it.each<[string, Readonly<Record<string, string>>, number | undefined]>([
-  ['none without control groups', {}, undefined],
+  ['undefined without cgroups', {}, undefined],
   [
-    'that of version 2, at the top of a container',
+    'read from cgroup v2 at the root of a container',
     { 'proc/self/cgroup': '0::/\n', [`${cgroup}/cpu.max`]: '150000 100000\n' },
     1.5,
   ],
   [
-    'the least of all groups that it is in',
+    'the minimum over all enclosing cgroups',
     {
       'proc/self/cgroup': '0::/jobs/a\n',
       [`${cgroup}/jobs/cpu.max`]: '200000 100000\n',
@@ -26,7 +26,7 @@ it.each<[string, Readonly<Record<string, string>>, number | undefined]>([
     2,
   ],
   [
-    'that of version 1, although the group has another name outside',
+    'read from cgroup v1, even if the cgroup has another path outside',
     {
       'proc/self/cgroup': '4:memory:/docker/a\n3:cpu,cpuacct:/docker/a\n0::/\n',
       [`${cgroup}/cpu,cpuacct/cpu.cfs_quota_us`]: '50000\n',
@@ -35,7 +35,7 @@ it.each<[string, Readonly<Record<string, string>>, number | undefined]>([
     0.5,
   ],
   [
-    'none where version 1 has no limit',
+    'undefined if cgroup v1 has no limit',
     {
       'proc/self/cgroup': '1:cpu:/\n',
       [`${cgroup}/cpu/cpu.cfs_quota_us`]: '-1\n',
@@ -43,7 +43,7 @@ it.each<[string, Readonly<Record<string, string>>, number | undefined]>([
     },
     undefined,
   ],
-])('the quota of processors is %s', (_, files, quota) => {
+])('the CPU quota is %s', (_, files, quota) => {
   for (const [name, text] of Object.entries(files)) {
     const file = path.join(root, name);
     mkdirSync(path.dirname(file), { recursive: true });

@@ -1,29 +1,29 @@
-/** How many worker processes there are. */
+/** The default and maximum number of worker processes. */
 import { availableParallelism } from 'node:os';
 import { type GroupFile, leastLimit } from '../../nodeControlGroups.js';
 
-/** So many at most, in one command or call: each has memory of its own. */
+/** The maximum per command or call, because each process needs its own memory. */
 export const workersMax = 256;
 
-/** As many as a job without a cluster has by itself: one a processor, as far as they are ours. */
+/** The default for a local job: one worker per processor, limited by the CPU quota. */
 export function ownWorkers(): number {
   const count = Math.ceil(processorQuota() ?? Number.POSITIVE_INFINITY);
   return Math.max(1, Math.min(workersMax, availableParallelism(), count));
 }
 
 /**
- * How many processors the control groups of this process let it use; undefined where there is no
- * such limit. `root` is where the file system begins.
+ * The number of processors that this process's cgroups allow, or undefined without a limit. `root`
+ * is the root of the file system.
  */
 export function processorQuota(root?: string): number | undefined {
   return leastLimit('cpu', quotaIn, root);
 }
 
-/** Of one group, in the files of either version: so much time in each period. */
+/** The quota of one cgroup (v1 or v2): CPU time divided by the period. */
 function quotaIn(file: GroupFile): number | undefined {
   const first = ['cpu.cfs_quota_us', 'cpu.cfs_period_us'];
   const text = file('cpu.max') || first.map(file).join(' ');
-  // Without a limit there is "max" in one version, and -1 in the other.
+  // No limit is written as "max" in v2 and as -1 in v1.
   const [, quota, period] = /^(\d+)\s+(\d+)/u.exec(text) ?? [];
   return quota === undefined || Number(period) === 0 ? undefined : Number(quota) / Number(period);
 }

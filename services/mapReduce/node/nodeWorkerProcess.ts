@@ -1,6 +1,6 @@
 /**
- * A worker process, as whoever has made it sees it: an app may do anything there, and end it, so
- * that a task also comes to nothing where its process does.
+ * The parent's handle to a worker process. An app can end that process at any time, which fails the
+ * current task.
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import process from 'node:process';
@@ -15,14 +15,14 @@ import type { TaskOrder, TaskReport } from './nodeTaskProgram.js';
 const programPath = fileURLToPath(new URL('./nodeTaskProgram.js', import.meta.url));
 
 /**
- * A worker collects garbage after each task, and makes little of it in between (24 MiB); by itself,
- * as the other processors are for other workers.
+ * A worker collects garbage after each task and keeps its young generation small (24 MiB). The
+ * collector is single-threaded, because other workers use the other processors.
  */
 const memoryFlags = ['--expose-gc', '--max-semi-space-size=8', '--single-threaded-gc'];
 /**
- * The C library of Linux gives large blocks back as soon as they are free, and to get them anew
- * takes a quarter of a worker's time: so it keeps what a piece of the input takes, as bytes and as
- * a text, and gives back what is more. It asks for pages of 2 MiB, where those may be had.
+ * glibc returns large blocks to the kernel at once, and allocating them again costs a quarter of a
+ * worker's time. These thresholds keep enough memory for one split, as bytes and as a string. The
+ * tunable requests 2 MiB pages if available.
  */
 const memoryVariables = {
   MALLOC_MMAP_THRESHOLD_: `${24 * 1024 * 1024}`,
@@ -30,17 +30,16 @@ const memoryVariables = {
   GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1',
 };
 
-/** Those that are there before anybody has work for them. */
+/** Prestarted processes that no worker has taken yet. */
 const ahead: WorkerProcess[] = [];
 
 /**
- * Starts processes for the next workers, which then need not wait for them. Answers how to end
- * those that nobody has taken.
+ * Prestarts processes, so that workers need not wait. Returns a function that kills unused ones.
  */
 export function startAhead(count: number): () => void {
   while (ahead.length < count) ahead.push(new WorkerProcess());
   return () => {
-    for (const process of ahead.splice(0)) process.end('nobody needs it');
+    for (const process of ahead.splice(0)) process.end('it is no longer needed');
   };
 }
 
@@ -48,7 +47,7 @@ export function takeWorkerProcess(): WorkerProcess {
   return ahead.shift() ?? new WorkerProcess();
 }
 
-/** How to settle the task at hand. */
+/** The callbacks that settle the current task. */
 interface Doing {
   readonly token: number;
   readonly done: () => void;
@@ -56,19 +55,19 @@ interface Doing {
 }
 
 export class WorkerProcess {
-  /** Settles when it takes tasks, or has ended: whether it ever did. */
+  /** Resolves with true when the process is ready, or false if it ended before that. */
   readonly begun: Promise<boolean>;
-  /** Resolves when it is gone: how that came, as people are told. */
+  /** Resolves with a description of the cause when the process has ended. */
   readonly ended: Promise<string>;
-  /** Aborts then. */
+  /** Aborts when the process has ended. */
   readonly gone: AbortSignal;
   readonly #child: ChildProcess;
   readonly #lastGasp = new LastGaspFile();
   #doing: Doing | undefined;
   #thrown: string | undefined;
-  /** Why it was ended. */
+  /** The reason that was passed to `kill`. */
   #why: string | undefined;
-  /** How it has ended. */
+  /** The description of how the process ended. */
   #reason: string | undefined;
 
   constructor() {
@@ -79,7 +78,7 @@ export class WorkerProcess {
     });
     this.ended = new Promise((resolve) => {
       const end = (how: string) => resolve(this.#end(how));
-      // One that could not be started may tell it twice.
+      // A process that could not be spawned may emit both events.
       this.#child.on('error', (error) => this.#child.pid === undefined && end(error.message));
       this.#child.once('exit', (code, signal) => end(signal ?? `exit code ${code}`));
     });
@@ -92,23 +91,23 @@ export class WorkerProcess {
     void this.ended.then(() => gone.abort());
   }
 
-  /** Does a task, one at a time. Also rejects when the process ends in the middle of it. */
+  /** Runs a task; only one may run at a time. Rejects if the task fails or the process ends. */
   perform(order: TaskOrder): Promise<void> {
     return new Promise((done, failed) => {
       this.#doing = { token: order.assignment.token, done, failed };
       if (this.#reason !== undefined) failed(new Error(this.#reason));
-      // Where that does not arrive, the process is gone.
+      // A failed send means that the process has ended, which fails the task.
       else this.#child.send(order, () => {});
     });
   }
 
-  /** Ends it, whatever it is at; for this reason, as people are told. */
+  /** Kills the process. `reason` appears in the failure message. */
   end(reason: string): void {
     this.#why ??= reason;
     this.#child.kill('SIGKILL');
   }
 
-  /** An app may send whatever it likes: that is for nobody. */
+  /** Handles a message from the process. Ignores unknown messages, which an app may send. */
   #take(report: TaskReport | { readonly type?: never } | null, begin: (is: true) => void): void {
     switch (report?.type) {
       case 'ready':
@@ -124,7 +123,7 @@ export class WorkerProcess {
     }
   }
 
-  /** Nothing happens where that is not the task at hand. */
+  /** Fails the current task, if it has the given token. */
   #fail(reason: string, token: number | undefined, record: ByteRange | undefined): void {
     if (token !== this.#doing?.token) return;
     const error = new Error(reason);
@@ -133,7 +132,7 @@ export class WorkerProcess {
 
   #end(how: string): string {
     if (this.#reason !== undefined) return this.#reason;
-    const why = this.#why === undefined ? undefined : `was ended, as ${this.#why}`;
+    const why = this.#why === undefined ? undefined : `was killed because ${this.#why}`;
     this.#reason = `its worker ${why ?? `ended with ${this.#thrown ?? how}`}`;
     const token = this.#doing?.token;
     const last = this.#lastGasp.take();

@@ -1,10 +1,10 @@
 /**
- * Which record of its piece a map is at, so that it can be said where it came to nothing. What goes
- * wrong while none is at hand is no record's fault.
+ * Tracks the input record that a map function is processing, so that a failure can be attributed to
+ * it. A failure while there is no current record is not blamed on any.
  */
 import type { ByteRange } from '../job/jobPlan.js';
 
-/** Is told of each change; undefined while no record is at hand. */
+/** Called on each change, with undefined while there is no current record. */
 export type NoteRecord = (record: ByteRange | undefined) => void;
 
 export class RecordAtHand {
@@ -13,7 +13,7 @@ export class RecordAtHand {
   #to = 0;
   #isAtHand = false;
 
-  /** With `note`, each record costs as much as noting it. */
+  /** `listener` is called for every record, so it adds a per-record cost. */
   constructor(note?: NoteRecord) {
     this.#note = note;
   }
@@ -22,7 +22,7 @@ export class RecordAtHand {
     return this.#isAtHand ? { from: this.#from, to: this.#to } : undefined;
   }
 
-  /** This one is handed out next. */
+  /** Sets the record that is about to be passed to the map function. */
   take(from: number, to: number): void {
     this.#from = from;
     this.#to = to;
@@ -30,19 +30,19 @@ export class RecordAtHand {
     this.#note?.({ from, to });
   }
 
-  /** Something else is done meanwhile. */
+  /** Suspends the current record during unrelated work, such as spilling. */
   putDown(): void {
     if (!this.#isAtHand) return;
     this.#isAtHand = false;
     this.#note?.(undefined);
   }
 
-  /** Goes on with what was put down, if something was. */
+  /** Restores the suspended record, if any. */
   takeUp(): void {
     if (this.#to > 0) this.take(this.#from, this.#to);
   }
 
-  /** It is done with. */
+  /** Marks the current record as finished. */
   letGo(): void {
     this.putDown();
     this.#to = 0;

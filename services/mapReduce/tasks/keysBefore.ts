@@ -1,11 +1,11 @@
 /**
- * The keys that a reducer has had from a pipe. Whoever sorts for it may use any order, so long as
- * the lines of a key stand together; where a key comes back, there would be two results for it.
+ * Detects ungrouped input to a streaming reducer. Keys may come in any order, but the lines of a
+ * key must be adjacent, or the key would get two results.
  */
 
-/** What is remembered at a time, and once more for what came before it, characters. */
+/** The size of each of the two generations of remembered keys, in characters. */
 const lengthMaxDefault = 8 * 1024 * 1024;
-/** What a key takes besides its own characters. */
+/** The estimated overhead per key, in characters. */
 const keyLength = 48;
 
 export class KeysBefore {
@@ -19,9 +19,8 @@ export class KeysBefore {
   }
 
   /**
-   * Begins with the lines of a key. Throws where it has had some before others, one line; after
-   * some hundred thousand other keys that is no longer known. An order that tears keys apart, as
-   * that of a language does, is found long before.
+   * Records the start of a key's lines. Throws if the key has occurred before. Only some hundred
+   * thousand keys are remembered, but a locale-aware sort separates equal keys much sooner.
    */
   begin(key: string): void {
     if (this.#latest.has(key) || this.#earlier.has(key)) throw comesBack(key);
@@ -35,12 +34,12 @@ export class KeysBefore {
   }
 }
 
-/** A text that was cut out of a line keeps all of that line in memory. */
+/** Copies a string, because a slice would retain the whole line that it was cut from. */
 function ownText(text: string): string {
   return JSON.parse(JSON.stringify(text)) as string;
 }
 
 function comesBack(key: string): Error {
-  const remedy = 'its lines have to stand together: sort with LC_ALL=C';
-  return new Error(`the key ${key.slice(0, 80)} comes back after others; ${remedy}`);
+  const remedy = 'its lines must be adjacent: sort with LC_ALL=C';
+  return new Error(`the key ${key.slice(0, 80)} reappears after other keys; ${remedy}`);
 }

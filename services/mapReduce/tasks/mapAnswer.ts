@@ -1,7 +1,7 @@
-/** What a map has answered, where it answers its pairs instead of emitting them. */
+/** Handles map functions that return their pairs instead of emitting them. */
 import type { Emit, Json, MapAnswer } from '../app.js';
 
-/** Emits each of the pairs, if there are any; at once, unless the answer has to be waited for. */
+/** Emits the pairs that a map function returned, synchronously unless they are asynchronous. */
 export function addAnswer(answer: MapAnswer<Json>, emit: Emit<Json>): Promise<void> | undefined {
   if (answer === undefined) return undefined;
   if (Symbol.iterator in answer) {

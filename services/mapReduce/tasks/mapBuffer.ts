@@ -1,12 +1,12 @@
-/**
- * The pairs of a map that is at one record after the other. A record is to blame for what goes
- * wrong while its pairs are emitted, and none is for what goes wrong with sorting and writing all
- * that came so far.
- */
+/** A pair buffer that keeps spill errors from being blamed on an input record. */
 
 import type { RecordAtHand } from './currentRecord.js';
 import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
 
+/**
+ * A pair buffer that suspends the current record while it spills. A record is to blame for errors
+ * in its own pairs, but not for errors in sorting and writing all earlier ones.
+ */
 export class MapBuffer extends PairBuffer {
   readonly #record: RecordAtHand;
   readonly #failure: { error?: unknown };
@@ -32,7 +32,7 @@ export class MapBuffer extends PairBuffer {
     return super.take();
   }
 
-  /** Throws what went wrong with the pairs, in case that the map has caught it. */
+  /** Rethrows a spill error, in case the map function caught it. */
   assertKept(): void {
     if ('error' in this.#failure) throw this.#failure.error;
   }

@@ -12,7 +12,7 @@ const byKey = (one: KeyValues, other: KeyValues) => order(one.key, other.key);
 const run = fc.array(pair).map((pairs) => pairs.toSorted(byKey));
 
 describe('runs that are merged', () => {
-  it('are as if all pairs had been sorted at once', () => {
+  it('equal a stable sort of all pairs', () => {
     fc.assert(
       fc.property(fc.array(run), (runs) => {
         expect([...mergeRuns(runs, order)]).toEqual(runs.flat().toSorted(byKey));
@@ -21,7 +21,7 @@ describe('runs that are merged', () => {
     );
   });
 
-  it('are read no further than what is asked for', () => {
+  it('are read lazily', () => {
     const read: number[] = [];
     const told = (place: number) =>
       (function* () {
@@ -34,7 +34,7 @@ describe('runs that are merged', () => {
     expect(read).toEqual([0, 1]);
   });
 
-  it('are all closed by who stops in the middle', () => {
+  it('are all closed if the consumer stops early', () => {
     let open = 0;
     const opened = () =>
       (function* () {
@@ -54,7 +54,7 @@ describe('runs that are merged', () => {
 });
 
 describe('pairs that are grouped', () => {
-  it('are all there, under their keys', () => {
+  it('yield every value under its key', () => {
     fc.assert(
       fc.property(run, fc.nat(3), (pairs, readMax) => {
         const whole = [...groupPairs(pairs)].length;

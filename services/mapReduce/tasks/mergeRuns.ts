@@ -1,15 +1,15 @@
-/** Sorted runs as one: merged with a heap, then grouped by key, one entry in memory each. */
+/** A streaming k-way merge of sorted runs with a binary heap, and grouping of the result by key. */
 import type { Json } from '../app.js';
 import { type KeyOrder, type KeyValues, valuesOf } from './pairLine.js';
 
 interface Head {
   readonly entry: KeyValues;
-  /** Which run it comes from: values of the same key keep the order of their runs. */
+  /** The run's index. It breaks ties, so that the merge is stable. */
   readonly place: number;
   readonly rest: Iterator<KeyValues>;
 }
 
-/** All entries of runs that are in this order, in this order. */
+/** Merges runs that are sorted by `order`, holding one entry of each in memory. */
 export function* mergeRuns(
   runs: readonly Iterable<KeyValues>[],
   order: KeyOrder,
@@ -29,7 +29,7 @@ export function* mergeRuns(
       if (heap.length > 0) sink(heap, next, order);
     }
   } finally {
-    // Who stops in the middle leaves no file open.
+    // Close all runs, even if the consumer stops early.
     for (const rest of all) rest.return?.();
   }
 }
@@ -38,7 +38,7 @@ function isBefore(one: Head, other: Head, order: KeyOrder): boolean {
   return (order(one.entry.key, other.entry.key) || one.place - other.place) < 0;
 }
 
-/** Puts a head behind all, and as far up as it belongs. */
+/** Inserts a run's head into the heap. */
 function rise(heap: Head[], head: Head, order: KeyOrder): void {
   let at = heap.length;
   for (; at > 0; ) {
@@ -50,7 +50,7 @@ function rise(heap: Head[], head: Head, order: KeyOrder): void {
   heap[at] = head;
 }
 
-/** Puts a head in the place of the first, and as far down as it belongs. */
+/** Replaces the heap's root and restores the heap order. */
 function sink(heap: Head[], head: Head, order: KeyOrder): void {
   let at = 0;
   for (;;) {
@@ -64,19 +64,19 @@ function sink(heap: Head[], head: Head, order: KeyOrder): void {
   heap[at] = head;
 }
 
-/** A key, and its values as they come; what is not read of them is passed over. */
+/** A key and a stream of its values. Values that are not read are skipped. */
 export interface Group {
   readonly key: string;
   readonly values: Iterable<Json>;
 }
 
-/** What is left of some entries, and the first of it. */
+/** An iterator with one entry of lookahead. */
 interface Left {
   readonly rest: Iterator<KeyValues>;
   next: IteratorResult<KeyValues>;
 }
 
-/** Neighbours with the same key together. The values of a group are there until the next one. */
+/** Groups adjacent entries by key. A group's values are valid until the next group is requested. */
 export function* groupPairs(entries: Iterable<KeyValues>): Generator<Group> {
   const rest = entries[Symbol.iterator]();
   const left: Left = { rest, next: rest.next() };

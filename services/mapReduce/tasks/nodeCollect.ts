@@ -1,10 +1,10 @@
 /**
- * Collects garbage at moments when it is known that there is much of it and little else, in
- * processes that let it be asked for (`--expose-gc`): by itself the collector comes when garbage
- * takes some times what is alive, and that is more than all that is counted here.
+ * Explicit garbage collection, in processes started with `--expose-gc`, at points where most of the
+ * heap is garbage. By default V8 lets garbage grow to several times the live data, which would
+ * exceed the worker's memory budget.
  */
 
-/** So much may be read before what was read is collected, bytes. */
+/** The number of bytes read between collections. */
 const readBytesMax = 8 * 1024 * 1024;
 
 let readBytes = 0;
@@ -15,8 +15,8 @@ export function collect(): void {
 }
 
 /**
- * What is read of many runs at a time waits long enough to be taken for something that lasts, which
- * is looked at seldom.
+ * Counts bytes read from runs, and collects periodically. In a merge of many runs, the data lives
+ * long enough to be promoted to the old generation, which V8 rarely collects.
  */
 export function collectRead(bytes: number): void {
   readBytes += bytes;
@@ -26,8 +26,8 @@ export function collectRead(bytes: number): void {
 const lasts = new Map<unknown, object>();
 
 /**
- * V8 forgets what it has compiled for the objects of a class when the last of them is collected,
- * and here that would be after each task: so one of them stays. It has to be small by then.
+ * Retains the latest instance of each class. V8 discards a class's optimized code when its last
+ * instance is collected, which would happen after every task. The instance must be small by then.
  */
 export function lasting<T extends object>(one: T): T {
   lasts.set(one.constructor, one);

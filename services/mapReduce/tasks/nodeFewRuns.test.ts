@@ -14,7 +14,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }));
 const order = keyOrder({ map: () => {}, reduce: () => undefined });
 const keyOf = (number: number) => `k${String(number % 7)}`;
 
-/** So many files with a pair each, and what is made of them. */
+/** Writes `count` runs of one pair each, and premerges them. */
 function some(count: number) {
   const folder = mkdtempSync(join(root, 'runs-'));
   const runs = Array.from({ length: count }, (_, number) => join(folder, `run-${number}`));
@@ -24,13 +24,13 @@ function some(count: number) {
 }
 
 describe('run files', () => {
-  it('are left as they are where they are few', () => {
+  it('are not merged if there are at most 64', () => {
     const { runs, few } = some(64);
     expect(few).toEqual({ paths: runs, made: [] });
   });
 
   it.each([65, 66, 127, 128, 1_000])(
-    'are 64 with all that is in them, where they are %i',
+    'are merged into 64 without losing pairs, starting from %i',
     (count) => {
       const { folder, runs, few } = some(count);
       expect(few.paths).toHaveLength(64);
@@ -41,7 +41,7 @@ describe('run files', () => {
       expect(numbers).toEqual(runs.map((_, number) => number));
       for (const entry of all)
         for (const value of valuesOf(entry)) expect(keyOf(value as number)).toBe(entry.key);
-      // What was given is still there; of what was made, what counts.
+      // The inputs remain, and superseded merged runs are deleted.
       expect(readdirSync(folder)).toHaveLength(count + few.made.length);
       expect(few.paths).toEqual(expect.arrayContaining([...few.made]));
     },

@@ -9,14 +9,14 @@ function opened(): { file: LastGaspFile; gasp: LastGasp } {
 }
 
 describe('a last gasp', () => {
-  it('is the record that was noted last', () => {
+  it('is the record that was written last', () => {
     const { file, gasp } = opened();
     gasp.note({ token: 6, from: 1, to: 2 });
     gasp.note(last);
     expect(file.take()).toEqual(last);
   });
 
-  it('is none before the first record, and after the last', () => {
+  it('is undefined before the first record and after clearing', () => {
     expect(opened().file.take()).toBeUndefined();
     const { file, gasp } = opened();
     gasp.note(last);

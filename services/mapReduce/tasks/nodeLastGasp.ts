@@ -1,11 +1,10 @@
 /**
- * The last gasp of a worker: at which record its process was when it ended, whatever ended it.
+ * A worker's "last gasp": the record that its process was on when it died.
  *
- * The MapReduce paper (§4.4) has a signal handler send it. There is none for `process.exit`, and
- * none can be for `SIGKILL`; so a worker writes down each record before its map gets it, into a
- * file that whoever started it has opened and handed on. That costs a system call for each, and is
- * done only at a task that has come to nothing before. The file has no name, so it is gone with
- * both of them.
+ * In the MapReduce paper (§4.6) a signal handler sends it, but no handler runs for `process.exit`
+ * or `SIGKILL`. So the worker writes each record's range, before mapping it, to a file that its
+ * parent has opened. That costs a system call per record, and is done only for a task that has
+ * failed before. The file is unlinked, so it disappears with both processes.
  */
 import { randomUUID } from 'node:crypto';
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
@@ -13,18 +12,18 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { ByteRange } from '../job/jobPlan.js';
 
-/** What a worker was at in the end: the attempt, and its record. */
+/** The attempt and the record that a worker was processing when it died. */
 export interface LastRecord extends ByteRange {
   readonly token: number;
 }
 
-/** A worker has its file open under this number: behind its streams and the channel. */
+/** The file's descriptor in the worker, after the standard streams and the IPC channel. */
 export const lastGaspDescriptor = 4;
 
-/** The token, and where the record begins and ends. */
+/** Three float64 values: the token, and the record's start and end. */
 const lastGaspBytes = 24;
 
-/** What a worker writes. */
+/** The worker's side, which writes the current record. */
 export class LastGasp {
   readonly #descriptor: number;
   readonly #bytes = new Uint8Array(lastGaspBytes);
@@ -34,7 +33,7 @@ export class LastGasp {
     this.#descriptor = descriptor;
   }
 
-  /** Throws where it cannot be written. */
+  /** Writes the current record. Throws on I/O errors. */
   note({ token, from, to }: LastRecord): void {
     this.#view.setFloat64(0, token);
     this.#view.setFloat64(8, from);
@@ -42,7 +41,7 @@ export class LastGasp {
     writeSync(this.#descriptor, this.#bytes, 0, lastGaspBytes, 0);
   }
 
-  /** No record is at hand. */
+  /** Writes that there is no current record. */
   forget(): void {
     this.note(nothing);
   }
@@ -50,12 +49,12 @@ export class LastGasp {
 
 const nothing: LastRecord = { token: 0, from: 0, to: 0 };
 
-/** What whoever starts a worker opens for it, and reads once it is gone. */
+/** The parent's side, which creates the file and reads it after the worker has exited. */
 export class LastGaspFile {
-  /** What the worker is handed. Where there is no place for a file, what it writes goes nowhere. */
+  /** The descriptor to pass to the worker, or `'ignore'` if the file could not be created. */
   readonly descriptor: number | 'ignore' = openNameless();
 
-  /** The record that was at hand, if one is known. Closes the file. */
+  /** Returns the last record, if any, and closes the file. */
   take(): LastRecord | undefined {
     if (this.descriptor === 'ignore') return undefined;
     const bytes = new Uint8Array(lastGaspBytes);
@@ -73,11 +72,11 @@ function openNameless(): number | 'ignore' {
   try {
     const descriptor = openSync(file, 'wx+', 0o600);
     unlinkSync(file);
-    // Its place is there from now on, however full the disk may get.
+    // Allocate the space now, in case the disk fills up later.
     new LastGasp(descriptor).forget();
     return descriptor;
   } catch {
-    // All that is lost with it is which record ended a process.
+    // Without the file, crashes just cannot be attributed to a record.
     return 'ignore';
   }
 }

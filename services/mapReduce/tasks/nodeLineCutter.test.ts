@@ -9,7 +9,7 @@ interface Cut {
   readonly to: number;
 }
 
-/** All lines of bytes that come in these pieces, in a buffer that is used again. */
+/** Splits the chunks into lines, passing them through one reused buffer. */
 function cut(pieces: readonly Uint8Array[], options: Partial<LineCutterOptions> = {}): Cut[] {
   const cutter = new LineCutter({ name: 'f', ...options });
   const found: Cut[] = [];
@@ -28,7 +28,7 @@ function cut(pieces: readonly Uint8Array[], options: Partial<LineCutterOptions> 
   return found;
 }
 
-/** Any bytes: of whole characters, of halves of them, and of ends of lines. */
+/** Arbitrary bytes, biased towards whole and partial characters and line terminators. */
 const bytes = fc
   .array(
     fc.oneof(
@@ -47,8 +47,8 @@ const pieces = bytes.chain((all) =>
   }),
 );
 
-describe('lines that are cut out of bytes', () => {
-  it('are those of the text that the bytes are, however they come', () => {
+describe('lines split from byte chunks', () => {
+  it('equal the lines of the decoded text, for any chunking', () => {
     fc.assert(
       fc.property(pieces, (some) => {
         const all = Buffer.concat(some);
@@ -59,7 +59,7 @@ describe('lines that are cut out of bytes', () => {
     );
   });
 
-  it('are known by where they begin, and where the next one does', () => {
+  it('have the right start and end offsets', () => {
     fc.assert(
       fc.property(pieces, fc.nat(1_000), (some, begin) => {
         const all = Buffer.concat(some);
@@ -76,7 +76,7 @@ describe('lines that are cut out of bytes', () => {
     );
   });
 
-  it('are refused where they are too long, before all of them is in memory', () => {
+  it('are rejected if too long, before they are fully buffered', () => {
     const piece = Buffer.alloc(10, 'x');
     expect(cut([piece, piece, Buffer.from('\n')], { lineBytesMax: 20 })).toHaveLength(1);
     expect(() => cut([piece, piece, piece], { lineBytesMax: 20 })).toThrow(

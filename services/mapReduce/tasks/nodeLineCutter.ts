@@ -1,21 +1,21 @@
 /**
- * Cuts lines out of bytes that come in pieces of any size. A line ends with a line feed, with or
- * without a carriage return before it; the last one may lack its end.
+ * Splits a stream of byte chunks into lines. A line ends with LF or CRLF, and the last one may have
+ * no terminator.
  */
 import { assertUtf8 } from '../input/nodeUtf8.js';
 
 const lineEnd = 10;
 const carriageReturn = 13;
 
-/** A line that is longer is refused unless told otherwise, bytes. */
+/** The default maximum line length, in bytes. */
 const lineBytesMaxDefault = 128 * 1024 * 1024;
 
 export interface LineCutterOptions {
-  /** Whose lines they are, for the error of one that is too long. */
+  /** The input's name, for error messages. */
   readonly name: string;
-  /** Where the first line begins, bytes (0). */
+  /** The byte offset of the first line. Default: 0. */
   readonly from?: number;
-  /** 128 MiB */
+  /** Default: 128 MiB. */
   readonly lineBytesMax?: number;
 }
 
@@ -26,10 +26,10 @@ export class LineCutter {
   #to: number;
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
-  /** The beginning of a line whose end has not come. */
+  /** The chunks of an incomplete line. */
   #begun: Buffer[] = [];
   #begunBytes = 0;
-  /** The line that was cut last, and the bytes that it begins in, and where. */
+  /** The last returned line, and the buffer and offset that hold its bytes. */
   #line = '';
   #lineBytes: Buffer = this.#bytes;
   #lineAt = 0;
@@ -41,38 +41,35 @@ export class LineCutter {
     this.#to = from;
   }
 
-  /** Where the line that was cut last begins, bytes. */
+  /** The byte offset of the last returned line. */
   get from(): number {
     return this.#from;
   }
 
-  /** Where the next line begins. */
+  /** The byte offset of the next line. */
   get to(): number {
     return this.#to;
   }
 
-  /** Where the bytes that are to be pushed next begin, once there is no next line. */
+  /** The byte offset of the next chunk to push. Valid once `next` has returned undefined. */
   get end(): number {
     return this.#to + this.#begunBytes;
   }
 
-  /** Throws where the line that was cut last is no UTF-8. Ask before more is pushed. */
+  /** Throws if the last returned line is not valid UTF-8. Call before the next `push`. */
   assertText(): void {
     const end = this.#lineAt + this.#to - this.#from;
     const bytes = this.#lineBytes.subarray(this.#lineAt, end);
     assertUtf8(this.#line, bytes, this.#name, this.#from);
   }
 
-  /** Takes the bytes that follow, once there is no next line; they are its own until then. */
+  /** Supplies the next chunk, which must stay unchanged until `next` returns undefined again. */
   push(bytes: Buffer): void {
     this.#bytes = bytes;
     this.#at = 0;
   }
 
-  /**
-   * The next line without its end, or undefined until more bytes have come. Throws where a line is
-   * too long.
-   */
+  /** Returns the next line, or undefined if more bytes are needed. Throws if a line is too long. */
   next(): string | undefined {
     const end = this.#bytes.indexOf(lineEnd, this.#at);
     if (end < 0) {
@@ -82,7 +79,7 @@ export class LineCutter {
     return this.#cut(end, end + 1);
   }
 
-  /** What lacks its end, once there is no next line and no more bytes are to come. */
+  /** Returns the unterminated last line, if any. Call at the end of the input. */
   last(): string | undefined {
     return this.#begunBytes === 0 ? undefined : this.#cut(this.#at, this.#at);
   }
@@ -106,7 +103,7 @@ export class LineCutter {
     if (this.#begunBytes > this.#lineBytesMax) {
       throw new Error(`${this.#name} has a line of more than ${this.#lineBytesMax} bytes`);
     }
-    // Who pushed it writes other bytes into it.
+    // Copy the bytes, because the caller reuses its buffer.
     this.#begun.push(Buffer.from(rest));
     this.push(Buffer.alloc(0));
   }

@@ -6,7 +6,7 @@ import { MapCalls } from './nodeMapCalls.js';
 
 type Map = (emit: Emit<Json>) => MapAnswer<Json>;
 
-/** The keys that have come, once the map is over; or why it has come to nothing. */
+/** Returns the emitted keys once the call has settled, or the stack of its error. */
 async function calledWith(map: Map): Promise<readonly string[] | string> {
   const keys: string[] = [];
   const calls = new MapCalls((key) => keys.push(key));
@@ -19,34 +19,37 @@ async function calledWith(map: Map): Promise<readonly string[] | string> {
   }
 }
 
-/** Throws into nowhere, as an app does that nobody awaits; here it is caught. */
+/** Starts work without awaiting it, like a buggy app, and swallows its error. */
 const forgotten = (work: () => Promise<unknown>): void => void work().catch(() => {});
 
 describe('a call of a map', () => {
   it.each<[string, Map]>([
     ['emits', (emit) => emit('a', 1)],
-    ['answers pairs', () => [['a', 1]]],
-    ['answers a promise of pairs', async () => [['a', 1]]],
+    ['returns pairs', () => [['a', 1]]],
+    ['returns a promise of pairs', async () => [['a', 1]]],
     [
-      'answers pairs one after the other',
+      'returns an async iterable of pairs',
       async function* () {
         await turn();
         yield ['a', 1];
       },
     ],
     [
-      'awaits what emits',
+      'awaits the work that emits',
       async (emit) => {
         await turn().then(() => emit('a', 1));
       },
     ],
-  ])('is over with its pairs where it %s', async (_, map) => {
+  ])('yields its pairs if it %s', async (_, map) => {
     expect(await calledWith(map)).toEqual(['a']);
   });
 
   it.each<[string, Map]>([
     ['soon', (emit) => forgotten(async () => emit(await Promise.resolve('a'), 1))],
-    ['in the next turn', (emit) => forgotten(async () => turn().then(() => emit('a', 1)))],
+    [
+      'in the next event-loop tick',
+      (emit) => forgotten(async () => turn().then(() => emit('a', 1))),
+    ],
     ['after a while', (emit) => forgotten(async () => pause(300).then(() => emit('a', 1)))],
     [
       'after a while, though it awaits something else',
@@ -55,13 +58,13 @@ describe('a call of a map', () => {
         await turn();
       },
     ],
-  ])('has come to nothing where it emits %s after it has returned', async (_, map) => {
+  ])('fails if it emits %s after returning', async (_, map) => {
     const flaw = await calledWith(map);
-    expect(flaw).toContain('after it had returned: it has to await all that emits');
+    expect(flaw).toContain('after it had returned: it must await all work that emits');
     expect(flaw).toContain('nodeMapCalls.test.ts');
   });
 
-  it('may keep its emit, and things for later', async () => {
+  it('may retain its emit function, or an async resource', async () => {
     const kept: unknown[] = [];
     const keepsEmit: Map = async (emit) => {
       kept.push(emit);

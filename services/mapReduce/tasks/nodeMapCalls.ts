@@ -1,11 +1,11 @@
 /**
- * The calls of a map, each until nothing of it can emit any more. Who forgets to await what emits
- * would have a result that lacks those pairs, and nobody would see it.
+ * Calls a map function and detects pairs that it emits after returning. Otherwise a forgotten
+ * `await` would silently drop pairs.
  *
- * A map that has begun nothing asynchronous is over when it returns. Any other one may have left
- * something behind, and the collector knows whether it has: what may still emit holds the `emit` of
- * its call, and what is still under way holds the context in which that call was made. An app may
- * keep its `emit` in a variable, or a connection for the next call: neither alone is waited for.
+ * A call that started nothing asynchronous is finished when it returns. For other calls, garbage
+ * collection decides: code that may still emit retains the call's `emit`, and pending work retains
+ * its async context. Only a call with both is waited for, because an app may legitimately keep
+ * `emit` in a variable, or a connection for the next call.
  */
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -15,17 +15,17 @@ import type { Emit, Json, MapAnswer } from '../app.js';
 import { addAnswer } from './mapAnswer.js';
 import { collect } from './nodeCollect.js';
 
-/** It is looked more and more seldom, ms. */
+/** The upper limit of the growing poll interval, in ms. */
 const pauseMsMax = 100;
-/** What may emit after so long is taken for something that does, ms. */
+/** The task fails if a call may still emit after this time, in ms. */
 const patienceMs = 60_000;
 
-const remedy = 'it has to await all that emits';
+const remedy = 'it must await all work that emits';
 
-/** Is there for as long as anything is that has begun in a call. */
+/** Each call's store stays reachable as long as any async resource that the call created. */
 const context = new AsyncLocalStorage<object>();
 
-/** A call that has begun something asynchronous. */
+/** A call that started asynchronous work. */
 interface Call {
   readonly emit: WeakRef<Emit<Json>>;
   readonly context: WeakRef<object>;
@@ -36,19 +36,19 @@ export class MapCalls {
   #left: Call[] = [];
   #late: Error | undefined;
 
-  /** `add` takes the pairs of all calls. */
+  /** `add` receives the pairs of all calls. */
   constructor(add: Emit<Json>) {
     this.#add = add;
   }
 
-  /** Calls the map, and answers once it has, with all pairs of its answer. */
+  /** Calls the map function, and resolves when its emitted and returned pairs have been added. */
   async call(map: (emit: Emit<Json>) => MapAnswer<Json>): Promise<void> {
     const { emit, close } = this.#opened();
     const own = {};
     const begun = new Begun();
     try {
       const adding = begun.during(() => context.run(own, () => addAnswer(map(emit), emit)));
-      // One that has returned does not get the rest of this turn, which is sometimes enough.
+      // Close a synchronous call at once: an `await` could let a late emit slip through.
       if (adding !== undefined) await adding;
     } finally {
       close();
@@ -57,8 +57,7 @@ export class MapCalls {
   }
 
   /**
-   * Answers once nothing of the calls can emit any more. Rejects where something has, with the
-   * place of that.
+   * Resolves when no call can emit any more. Rejects if one emitted late, with that call's stack.
    */
   async over(): Promise<void> {
     for (let pauseMs = 0, waitedMs = 0; ; pauseMs = Math.min(2 * pauseMs + 1, pauseMsMax)) {
@@ -68,11 +67,11 @@ export class MapCalls {
       collectAll();
       this.#left = this.#left.filter(mayEmit);
       waitedMs += pauseMs;
-      if (waitedMs > patienceMs) throw new Error(`map has left something behind: ${remedy}`);
+      if (waitedMs > patienceMs) throw new Error(`map left asynchronous work running: ${remedy}`);
     }
   }
 
-  /** Throws where a pair has come too late: who has emitted it may not hear of it. */
+  /** Throws if a pair was emitted late, in case the app swallowed the error from `emit`. */
   assertInTime(): void {
     if (this.#late !== undefined) throw this.#late;
   }
@@ -97,7 +96,7 @@ export class MapCalls {
   }
 }
 
-/** Whether anything asynchronous has begun while something was done. */
+/** Detects whether a function creates any async resources. */
 class Begun {
   isAny = false;
 
@@ -120,7 +119,7 @@ function mayEmit(call: Call): boolean {
   return call.emit.deref() !== undefined && call.context.deref() !== undefined;
 }
 
-/** Also where the process was not started for it: it is only asked for after asynchronous maps. */
+/** Collects garbage even without `--expose-gc`. Needed only after asynchronous map calls. */
 function collectAll(): void {
   if (globalThis.gc === undefined) {
     setFlagsFromString('--expose-gc');

@@ -1,8 +1,8 @@
 /**
- * What the map of a task is called with: a piece of a file, or one file after the other.
+ * Feeds a map task's input to the map function: one split, or several whole files in turn.
  *
- * Where a task has several files, or one that has to be unpacked first, a record is a whole file,
- * unless the map reads lines that are there as they are.
+ * In a task with several files or an encoded one, a record is a whole file, unless the app reads
+ * lines from a plain file.
  */
 import { createReadStream, createWriteStream, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -24,17 +24,17 @@ interface Mapping {
   readonly folder: JobFolder;
 }
 
-/** A piece of a file, and where it is. */
+/** A split, with the file name that the app sees. */
 interface Piece {
-  /** As the map is told. */
+  /** The name passed to the map function. */
   readonly name: string;
-  /** Its name is a path. */
+  /** The split, whose `name` is the file's path. */
   readonly split: Split;
-  /** Where the file begins among those of its task. */
+  /** The file's offset within a task that has several files. */
   readonly offset?: number;
 }
 
-/** Rejects with a {@link RecordFailure} where a record is to blame. */
+/** Maps a task's input. Rejects with a {@link RecordFailure} if a record is to blame. */
 export async function mapInput(assignment: Assignment, mapping: Mapping): Promise<void> {
   const { plan, task } = assignment;
   const split = splitOf(plan, task);
@@ -49,7 +49,7 @@ export async function mapInput(assignment: Assignment, mapping: Mapping): Promis
     const { range } = mapping.record;
     if (range === undefined) throw error;
     if (parts === undefined || plan.isSkipping) throw new RecordFailure(error, range);
-    // The job names the task, which has several files.
+    // The job's message only names the task, so add the file.
     const place = placeText(placeIn(plan, task, range));
     throw new Error(`${place}: ${reasonOf(placed(error))}`, { cause: error });
   } finally {
@@ -75,7 +75,7 @@ async function mapParts(
     }
     if (leftOut.some((one) => one.from === from)) continue;
     mapping.record.take(from, to);
-    // The file is the record; nobody has to know at which line of it the map is.
+    // The whole file is the record, so lines are tracked separately and ignored.
     const whole = { ...mapping, record: new RecordAtHand() };
     if (isEncoded === true) await mapEncoded(part, assignment, whole);
     else await mapPiece({ name, split }, assignment, whole);
@@ -83,7 +83,7 @@ async function mapParts(
   }
 }
 
-/** Unpacks a file into another one, which is mapped as any other is. */
+/** Decodes a file into a temporary plain file, and maps that split by split. */
 async function mapEncoded(
   { name, path = name }: InputPart,
   assignment: Assignment,

@@ -12,7 +12,7 @@ import { mapTask, type TaskSurroundings } from './nodeMapTask.js';
 const input = 'one\ntwo\nthree\nfour\n';
 const two = { from: 4, to: 8 };
 const token = 7;
-/** No more than one pair is in memory. */
+/** A buffer size that spills after every pair. */
 const hardlyAny = 1;
 
 const root = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
@@ -28,7 +28,7 @@ beforeEach(() => {
 
 type Given = Partial<Assignment> & Partial<TaskSurroundings>;
 
-/** Answers the pairs that were written. */
+/** Runs a map task and returns the pairs that it wrote. */
 async function mapped(app: MapReduceApp, given: Given = {}): Promise<string[]> {
   const { bytesMax = 1e6, lastGasp, leftOut = [], isCareful = false } = given;
   const files = [{ name: 'f', bytes: input.length }];
@@ -40,7 +40,7 @@ async function mapped(app: MapReduceApp, given: Given = {}): Promise<string[]> {
   return texts.flatMap((text) => text.split('\n').slice(0, -1)).sort();
 }
 
-/** Why it came to nothing. */
+/** Runs a map task and returns its error. */
 function flawOf(app: MapReduceApp, given?: Given): Promise<unknown> {
   return mapped(app, given).then(
     () => undefined,
@@ -64,7 +64,7 @@ function* withoutTwo(lines: Iterable<string>): Generator<readonly [string, numbe
 }
 
 describe('a map task', () => {
-  it('writes the same of lines as of contents', async () => {
+  it('writes the same pairs whether it reads lines or contents', async () => {
     const map = (_: string, contents: string) => [...linesOf(contents)].map(pairOf);
     const pairOf = (line: string) => [line, 1] as const;
     const wanted = ['four\t1', 'one\t1', 'three\t1', 'two\t1'];
@@ -72,7 +72,7 @@ describe('a map task', () => {
     expect(await mapped(lineByLine)).toEqual(wanted);
   });
 
-  it('fails where its map emits after it has returned, and tells whoever emits', async () => {
+  it('fails if its map emits after returning, and throws from that emit', async () => {
     let told: unknown;
     const map: ContentsApp<number>['map'] = (_, contents, emit) => {
       setImmediate(() => {
@@ -84,42 +84,42 @@ describe('a map task', () => {
       });
     };
     const flaw = await flawOf({ map, reduce });
-    expect(String(flaw)).toContain('after it had returned: it has to await');
+    expect(String(flaw)).toContain('after it had returned: it must await');
     expect(String(told)).toBe(String(flaw));
   });
 
   it.each<[string, LinesApp<number>['map']]>([
     ['throws', (_, lines) => [...withoutTwo(lines)]],
-    ['answers a generator', (_, lines) => withoutTwo(lines)],
+    ['returns a generator', (_, lines) => withoutTwo(lines)],
     ['is asynchronous', async (_, lines) => [...withoutTwo(lines)]],
     [
-      'emits what is no pair',
+      'emits an invalid pair',
       (_, lines, emit) => {
         for (const line of lines) emit(line, line === 'two' ? Number.NaN : 1);
       },
     ],
-  ])('says at which line, where its map %s', async (_, map) => {
+  ])('names the line if its map %s', async (_, map) => {
     const flaw = await flawOf({ ...lineByLine, map });
     expect(flaw).toBeInstanceOf(RecordFailure);
     expect(flaw).toMatchObject({ record: two });
   });
 
-  it('leaves out what it is to leave out', async () => {
+  it('skips the records that it is given', async () => {
     const app: LinesApp<number> = { ...lineByLine, map: (_, lines) => withoutTwo(lines) };
     expect(await mapped(app, { leftOut: [two] })).toEqual(['four\t1', 'one\t1', 'three\t1']);
   });
 
   it.each<[string, Partial<LinesApp<number>>, number]>([
-    ['the partition', { partition: fails }, hardlyAny],
-    ['the order', { compare: fails, partition: () => 0 }, 600],
-    ['the partition in the end', { partition: fails }, 1e6],
-  ])('blames no line for what %s throws', async (_, rest, bytesMax) => {
+    ['the partitioner during a spill', { partition: fails }, hardlyAny],
+    ['the comparator', { compare: fails, partition: () => 0 }, 600],
+    ['the partitioner at the end', { partition: fails }, 1e6],
+  ])('blames no line for an error in %s', async (_, rest, bytesMax) => {
     const flaw = await flawOf({ ...lineByLine, ...rest }, { bytesMax });
     expect(flaw).toMatchObject({ message: 'no good' });
     expect(flaw).not.toBeInstanceOf(RecordFailure);
   });
 
-  it('blames the line all the same after pairs were put aside', async () => {
+  it('still blames the line after a spill', async () => {
     const app: LinesApp<number> = {
       ...lineByLine,
       map(_, lines, emit) {
@@ -132,7 +132,7 @@ describe('a map task', () => {
     expect(await flawOf(app, { bytesMax: hardlyAny })).toMatchObject({ record: two });
   });
 
-  it('comes to nothing where pairs cannot be put aside, though its map has caught it', async () => {
+  it('fails if a spill fails, even if its map catches the error', async () => {
     mkdirSync(`${folder.spill(token, 0, 0)}.part`);
     const app: LinesApp<number> = {
       ...lineByLine,
@@ -141,7 +141,7 @@ describe('a map task', () => {
           try {
             emit(line, 1);
           } catch {
-            // As an app may do that passes over what it does not understand.
+            // Like an app that ignores input it cannot handle.
           }
         }
       },
@@ -155,7 +155,7 @@ describe('a map task', () => {
     [false, []],
     [true, [0, 4, 8, 14, undefined]],
   ])(
-    'notes each line before its map has it, if it is to be careful: %s',
+    'writes a last gasp before each line only when tracking records: %s',
     async (isCareful, all) => {
       const noted: (number | undefined)[] = [];
       class Noted extends LastGasp {

@@ -1,4 +1,4 @@
-/** A map task: a piece of the input becomes one sorted file of pairs for each reduce task. */
+/** A map task: turns an input split into one sorted intermediate file per reduce task. */
 import { rmSync } from 'node:fs';
 import type { MapReduceApp } from '../app.js';
 import type { Assignment } from '../job/assignment.js';
@@ -16,22 +16,22 @@ import { writeFiles, writeRun } from './nodeRunFile.js';
 import type { Runs } from './pairBuffer.js';
 import { keyOrder } from './pairLine.js';
 
-/** Where fewer are put aside at a time, their garbage is not collected each time, bytes. */
+/** With a smaller buffer than this, in bytes, garbage is not collected after each spill. */
 const collectedBytesMin = 4 * 1024 * 1024;
 
-/** What a task is done with. */
+/** The resources that a task runs with. */
 export interface TaskSurroundings {
   readonly app: MapReduceApp;
   readonly folder: JobFolder;
-  /** Pairs in memory take about so much, bytes. */
+  /** The approximate size of the buffer for pairs, in bytes. */
   readonly bytesMax: number;
-  /** Tells whoever watches this process at which record it is. */
+  /** Reports the current record to the parent process. */
   readonly lastGasp?: LastGasp | undefined;
 }
 
 /**
- * Answers once all files are whole and on disk. Rejects with what the app has thrown; with a
- * {@link RecordFailure} where that was at one record.
+ * Resolves when all intermediate files are durable. Rejects with the app's error, as a {@link
+ * RecordFailure} if a record caused it.
  */
 export async function mapTask(assignment: Assignment, around: TaskSurroundings): Promise<void> {
   const { plan, token } = assignment;
@@ -65,7 +65,7 @@ export async function mapTask(assignment: Assignment, around: TaskSurroundings):
   }
 }
 
-/** The intermediate files: what was put aside, and what is still in memory. */
+/** Merges the spilled runs and the buffered pairs into the intermediate files. */
 async function writeMerged(
   lasts: Runs,
   spills: readonly (readonly string[])[],
@@ -85,7 +85,7 @@ async function writeMerged(
   });
 }
 
-/** It is noted only where that has been worth it: it makes each record cost a system call. */
+/** Writes a last gasp only after an earlier failure, because it costs a system call per record. */
 function recordAtHand({ token, isCareful }: Assignment, lastGasp?: LastGasp): RecordAtHand {
   if (lastGasp === undefined || !isCareful) return new RecordAtHand();
   return new RecordAtHand((range) => {

@@ -1,4 +1,4 @@
-/** Does the tasks of one job, with files: all there is between asking for one and reporting it. */
+/** Runs one job's map, reduce and publish tasks on the file system. */
 
 import { checkingInput } from '../input/nodeCheckingInput.js';
 import type { Assignment, Perform } from '../job/assignment.js';
@@ -11,18 +11,18 @@ import { mapTask } from './nodeMapTask.js';
 import { publish } from './nodePublish.js';
 import { reduceTask } from './nodeReduceTask.js';
 
-/** Pairs in memory take about so much unless told otherwise, bytes. */
+/** The default size of the buffer for pairs, in bytes. */
 const bytesMaxDefault = 64 * 1024 * 1024;
 
 export interface PerformOptions {
   readonly jobName: string;
-  /** 64 MiB */
+  /** Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
-  /** Tells whoever watches this process at which record it is, in case that it ends there. */
+  /** Reports the current record to the parent process, in case this process dies on it. */
   readonly lastGasp?: LastGasp | undefined;
 }
 
-/** A module that was imported is not imported again. */
+/** Returns the function that runs the job's tasks. An app's module is imported only once. */
 export function perform(options: PerformOptions): Perform {
   return checkingInput(tellingPlace((assignment) => doTask(assignment, options)));
 }

@@ -13,7 +13,7 @@ it.each([
   ['a\t1\nb\t2\n', ['a 1', 'b 2']],
   ['a\t1\nb\t2', ['a 1', 'b 2']],
   [`a\t1\nb\t"${'x'.repeat(100_000)}"`, ['a 1', `b "${'x'.repeat(100_000)}"`]],
-])('the last line of standard input may lack its end: %#', (text, wanted) => {
+])('the last line of standard input needs no terminator: %#', (text, wanted) => {
   const file = path.join(folder, 'input');
   writeFileSync(file, text);
   const descriptor = openSync(file, 'r');

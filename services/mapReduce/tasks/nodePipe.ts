@@ -1,15 +1,15 @@
 /**
- * Standard input, read as a file is. A reduce asks for one value after the other and does not wait
- * in between, so that there is no place for a stream to bring the next ones.
+ * Reads standard input synchronously, because a reduce function iterates over its values without
+ * yielding to the event loop.
  */
 import { readSync } from 'node:fs';
 import type { ByteSource } from './nodeReadRun.js';
 
 const lineEnd = 10;
-/** Where a pipe does not let itself be waited for, it is asked again after so long, ms. */
+/** The retry delay for a non-blocking pipe that has no data, in ms. */
 const againMs = 5;
 
-/** What comes out of a descriptor, which has to be touched by nobody else; it stays open. */
+/** A byte source over a descriptor that nothing else may read. Does not close the descriptor. */
 export function pipeSource(descriptor = 0): ByteSource {
   let last = lineEnd;
   return {
@@ -18,7 +18,7 @@ export function pipeSource(descriptor = 0): ByteSource {
       const count = readSome(descriptor, bytes, at);
       if (count > 0) last = bytes[at + count - 1]!;
       if (count > 0 || last === lineEnd) return count;
-      // The last line may lack its end.
+      // Supply the last line's missing terminator.
       last = lineEnd;
       bytes[at] = lineEnd;
       return 1;

@@ -32,7 +32,7 @@ beforeEach(() => {
   mkdirSync(folder.path);
   writeFileSync(folder.attempted(0, 5), 'right');
   writeFileSync(folder.attempted(1, 7), 'right too');
-  writeFileSync(folder.attempted(1, 6), 'of an attempt that does not count');
+  writeFileSync(folder.attempted(1, 6), 'from a losing attempt');
 });
 afterEach(() => rmSync(folder.outFolder, { recursive: true, force: true }));
 
@@ -43,31 +43,31 @@ function published(): string[] {
 }
 
 describe('the publication', () => {
-  it('moves the outputs of the attempts that count, and leaves nothing else', async () => {
+  it('moves the outputs of the winning attempts and leaves nothing else', async () => {
     await publish(last, folder);
     expect(published()).toEqual(['right', 'right too']);
   });
 
-  it('may be done again, by whoever comes late', async () => {
+  it('is idempotent', async () => {
     await publish(last, folder);
     await publish(last, folder);
     expect(published()).toEqual(['right', 'right too']);
   });
 
-  it('ends what another worker has begun', async () => {
+  it('finishes what another worker has begun', async () => {
     renameSync(folder.attempted(0, 5), folder.output(0));
     await publish(last, folder);
     expect(published()).toEqual(['right', 'right too']);
   });
 
-  it('moves none where something of somebody else is in the place of one', async () => {
-    writeFileSync(folder.output(1), 'of somebody else');
+  it('moves nothing if a foreign file occupies an output path', async () => {
+    writeFileSync(folder.output(1), 'foreign file');
     await expect(publish(last, folder)).rejects.toThrow('is not overwritten');
     expect(readdirSync(folder.outFolder)).toEqual(['.mapreduce-job', 'mr-out-1']);
-    expect(readFileSync(folder.output(1), 'utf8')).toBe('of somebody else');
+    expect(readFileSync(folder.output(1), 'utf8')).toBe('foreign file');
   });
 
-  it('refuses where an output is nowhere', async () => {
+  it('fails if an output is missing', async () => {
     rmSync(folder.attempted(1, 7));
     await expect(publish(last, folder)).rejects.toThrow('ENOENT');
   });

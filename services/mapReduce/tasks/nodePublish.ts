@@ -1,4 +1,4 @@
-/** The last task of a job: its outputs go where they belong, and its own folder goes away. */
+/** A job's last task: moves the outputs to their final paths and removes the job's folder. */
 import { existsSync, renameSync } from 'node:fs';
 import type { Assignment } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
@@ -6,15 +6,15 @@ import { removeJobFolder } from '../node/nodeJobFolders.js';
 import { syncFolder } from './nodeRunFile.js';
 
 /**
- * Once more does no harm: what another worker has begun is ended, and nothing else touched. Rejects
- * where something is in the place of an output that is not of this job; then none is moved.
+ * Publishes the winning attempts' outputs. Idempotent, so it can finish another worker's attempt.
+ * Rejects, moving nothing, if a foreign file occupies an output path.
  */
 export async function publish({ reduces }: Assignment, folder: JobFolder): Promise<void> {
   reduces.forEach((token, reduce) => {
     const output = folder.output(reduce);
-    // Another worker may be at this too: then first one is there, and then the other is gone.
+    // The order of checks matters: after a concurrent worker's rename, the source is gone.
     if (existsSync(output) && existsSync(folder.attempted(reduce, token))) {
-      throw new Error(`${output} was made meanwhile by somebody else: it is not overwritten`);
+      throw new Error(`${output} was created by another program and is not overwritten`);
     }
   });
   reduces.forEach((token, reduce) => {

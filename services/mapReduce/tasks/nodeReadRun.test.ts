@@ -28,18 +28,18 @@ function written(name: string, of: readonly KeyValues[]): string {
 }
 
 describe('a run in a file', () => {
-  it('comes back whole, also where lines are longer than what is read at a time', () => {
+  it('is read back intact, even with lines longer than the buffer', () => {
     const path = written('whole', entries);
     const read = Array.from(readRun(path), ({ key, values }) => ({ key, values }));
     expect(read).toEqual(entries);
   });
 
-  it('is read on behind values that nobody has asked for', () => {
+  it('can be read without requesting the values', () => {
     const path = written('keys', entries);
     expect(Array.from(readRun(path), ({ key }) => key)).toEqual(entries.map(({ key }) => key));
   });
 
-  it('has the values of a long line until the next line is asked for', () => {
+  it('keeps the values of a long line only until the next line is requested', () => {
     const two = [
       { key: 'a', values: long(100_000) },
       { key: 'b', values: '2' },
@@ -50,7 +50,7 @@ describe('a run in a file', () => {
     expect(second.values).toBe('2');
   });
 
-  it('is closed by who has read enough', () => {
+  it('is closed if the reader stops early', () => {
     const run = readRun(written('enough', entries));
     run.next();
     const openFiles = () => readdirSync('/proc/self/fd').length;
@@ -60,7 +60,7 @@ describe('a run in a file', () => {
   });
 
   it.each(['a\t1\nb', `a\t1\nb\t${'1,'.repeat(100_000)}1`])(
-    'is refused where it ends in the middle of a line',
+    'is rejected if it ends in the middle of a line',
     (text) => {
       const cut = join(folder, 'cut');
       writeFileSync(cut, text);

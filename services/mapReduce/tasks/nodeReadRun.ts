@@ -1,28 +1,28 @@
 /**
- * Reads runs of pairs from files, each through a buffer of its own that does not grow with its
- * lines: of a line that is longer, the values are read when they are asked for.
+ * Reads sorted runs of pairs, each through its own small buffer. The values of a line that exceeds
+ * the buffer are read on demand.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { collectRead, lasting } from './nodeCollect.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
 
-/** So much is read at a time, bytes. */
+/** The size of the read buffer, in bytes. */
 const pieceBytes = 64 * 1024;
-/** A line that is longer is refused, bytes. */
+/** The maximum line length, in bytes. */
 const lineBytesMax = 256 * 1024 * 1024;
 
 const [lineEnd, tab] = [10, 9];
 
-/** Where the bytes of a run come from. */
+/** A synchronous source of a run's bytes. */
 export interface ByteSource {
-  /** As people are told. */
+  /** The source's name, for error messages. */
   readonly name: string;
-  /** Writes what comes next into these bytes, from `at` on; answers how many, and 0 at the end. */
+  /** Reads into `bytes` from `offset` on. Returns the byte count, or 0 at the end. */
   read(bytes: Buffer, at: number): number;
   close(): void;
 }
 
-/** What is in a run file, which is open while that is read; as {@link readPairs} has it. */
+/** Reads a run file with {@link readPairs}. The file is open only during the iteration. */
 export function readRun(path: string): Generator<KeyValues> {
   return readPairs(() => {
     const descriptor = openSync(path, 'r');
@@ -35,15 +35,15 @@ export function readRun(path: string): Generator<KeyValues> {
 }
 
 /**
- * The pairs of a run, which is open while they are read. The values of an entry may be asked for
- * until the next one is. Throws where the last line lacks its end.
+ * Yields a run's entries. An entry's values are valid until the next entry is requested. Throws if
+ * the last line has no terminator.
  */
 export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   const file = lasting(new HeldBytes(open()));
   try {
     for (let isMore = true; isMore; ) {
       isMore = file.read();
-      // Also where there is no more: lines may be held behind a long one.
+      // Also at the end of the input, because lines may be buffered after a long one.
       const text = file.takeThroughLast(lineEnd);
       for (let from = 0; from < text.length; ) {
         const end = text.indexOf('\n', from);
@@ -60,7 +60,7 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   }
 }
 
-/** The line that fills the buffer, with its key at least. */
+/** Yields a line that exceeds the buffer. At least its key must be buffered. */
 function* longLine(file: HeldBytes): Generator<KeyValues> {
   const { key } = parsePairLine(file.takeThroughFirst(tab));
   let values: string | undefined;
@@ -70,11 +70,11 @@ function* longLine(file: HeldBytes): Generator<KeyValues> {
       return (values ??= file.takeLine());
     },
   };
-  // Whoever comes too late gets none, and not those of another line.
+  // A late reader gets an empty string, not the values of another line.
   values ??= file.skipLine();
 }
 
-/** Bytes that were read, and not taken yet. */
+/** A buffer of bytes that have been read but not consumed. */
 class HeldBytes {
   readonly #source: ByteSource;
   #bytes = Buffer.allocUnsafe(pieceBytes);
@@ -88,7 +88,7 @@ class HeldBytes {
     return this.#held === this.#bytes.length;
   }
 
-  /** Whether there was anything more. There has to be room for it. */
+  /** Reads more bytes, and returns false at the end. The buffer must not be full. */
   read(): boolean {
     const count = this.#source.read(this.#bytes, this.#held);
     this.#held += count;
@@ -96,7 +96,7 @@ class HeldBytes {
     return count > 0;
   }
 
-  /** A text that ends with this byte, as long as it can be; empty if there is none. */
+  /** Consumes text through the last occurrence of `byte`. Empty if there is none. */
   takeThroughLast(byte: number): string {
     return this.#take(this.#held === 0 ? 0 : this.#bytes.lastIndexOf(byte, this.#held - 1) + 1);
   }
@@ -105,12 +105,12 @@ class HeldBytes {
     return this.#endOf(byte) > 0;
   }
 
-  /** The same, as short as it can be. */
+  /** Consumes text through the first occurrence of `byte`. Empty if there is none. */
   takeThroughFirst(byte: number): string {
     return this.#take(this.#endOf(byte));
   }
 
-  /** The rest of the first line, however much of it is still to be read. */
+  /** Consumes the rest of the current line, reading more bytes as needed. */
   takeLine(): string {
     const parts: Buffer[] = [];
     this.#passLine((part) => parts.push(Buffer.from(part)));
@@ -168,7 +168,7 @@ class HeldBytes {
     this.#hold(isLarge ? Buffer.allocUnsafe(pieceBytes) : this.#bytes, count);
   }
 
-  /** In these bytes from now on, without the first ones. */
+  /** Moves the unconsumed bytes, from offset `from` on, to the start of `bytes`. */
   #hold(bytes: Buffer<ArrayBuffer>, from: number): void {
     this.#bytes.copy(bytes, 0, from, this.#held);
     this.#bytes = bytes;

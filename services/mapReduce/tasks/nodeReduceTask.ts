@@ -1,4 +1,4 @@
-/** A reduce task: what all maps have for it is merged, and becomes one output. */
+/** A reduce task: merges one partition's intermediate files and reduces them into one output. */
 import { rmSync } from 'node:fs';
 import type { MapReduceApp } from '../app.js';
 import type { Assignment } from '../job/assignment.js';
@@ -10,7 +10,7 @@ import { readRun } from './nodeReadRun.js';
 import { type RunFile, writeFiles } from './nodeRunFile.js';
 import { type KeyValues, keyOrder, outputLines } from './pairLine.js';
 
-/** Answers once the output is whole and on disk. Rejects with what the app has thrown. */
+/** Resolves when the output is durable. Rejects with the app's error. */
 export async function reduceTask(assignment: Assignment, around: TaskSurroundings): Promise<void> {
   const { task, token, maps, plan } = assignment;
   const { app, folder } = around;
@@ -33,7 +33,7 @@ async function reduceInto(
   separator: string | undefined,
 ): Promise<void> {
   for (const { key, values } of groupPairs(pairs)) {
-    // Awaited only where there is something to wait for: there may be millions of keys.
+    // Await only real promises, because there may be millions of keys.
     const answer = app.reduce(key, values);
     const lines = outputLines(key, answer instanceof Promise ? await answer : answer, separator);
     for (const line of lines) output.write(line);

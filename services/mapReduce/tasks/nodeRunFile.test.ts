@@ -8,7 +8,7 @@ const folder = mkdtempSync(join(tmpdir(), 'raftchart-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe('a run in a file', () => {
-  it('has its name only when it is whole', async () => {
+  it('gets its final name only when complete', async () => {
     const run = join(folder, 'run');
     await writeFiles([run], folder, ([file]) => {
       file!.write('a\t1\n');
@@ -18,7 +18,7 @@ describe('a run in a file', () => {
     expect(readFileSync(run, 'utf8')).toBe('a\t1\n');
   });
 
-  it('is what nothing is left of in memory when pairs were written', async () => {
+  it('is flushed after pairs are written', async () => {
     const path = join(folder, 'pairs');
     await writeFiles([path], folder, ([file]) => {
       file!.writePairs([{ key: 'a', values: '1,2' }]);

@@ -1,19 +1,19 @@
-/** Files that nobody ever reads in part: they are written under another name, and renamed. */
+/** Writes files atomically: under a temporary name first, then renamed. */
 import { closeSync, fsync, openSync, renameSync, writeSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { lasting } from './nodeCollect.js';
 import { type KeyValues, pairLine } from './pairLine.js';
 
-/** So much is written at a time, characters. */
+/** The size of the write buffer, in characters. */
 const pieceLength = 64 * 1024;
 
-/** The name of a file while it is written. */
+/** The temporary name of a file while it is being written. */
 export function partName(path: string): string {
   return `${path}.part`;
 }
 
-/** Text for one file, which has its own name once all of it is on disk. */
+/** A buffered text file that gets its final name only when it is complete. */
 export class RunFile {
   readonly path: string;
   readonly #descriptor: number;
@@ -32,13 +32,13 @@ export class RunFile {
     if (this.#length >= pieceLength) this.#flush();
   }
 
-  /** Nothing waits in memory afterwards: there may be a thousand files that are open together. */
+  /** Writes pairs and flushes, because a thousand files may be open at once. */
   writePairs(entries: Iterable<KeyValues>): void {
     for (const entry of entries) this.write(pairLine(entry));
     this.#flush();
   }
 
-  /** Syncs it, and gives it its name; whether that lasts is for a sync of the folder. */
+  /** Syncs and renames the file. The caller must sync the folder to make the rename durable. */
   async commit(): Promise<void> {
     this.#flush();
     await promisify(fsync)(this.#descriptor);
@@ -46,14 +46,14 @@ export class RunFile {
     await rename(partName(this.path), this.path);
   }
 
-  /** Gives it its name, though it might not outlast a failure of the machine. */
+  /** Renames the file without syncing, so it may not survive a machine crash. */
   close(): void {
     this.#flush();
     this.#close();
     renameSync(partName(this.path), this.path);
   }
 
-  /** Leaves it as it is, unless it was committed or closed. */
+  /** Closes the file under its temporary name, unless it is already committed or closed. */
   abandon(): void {
     if (this.#isOpen) this.#close();
   }
@@ -71,7 +71,7 @@ export class RunFile {
   }
 }
 
-/** Writes what need not outlast this process. */
+/** Writes a temporary run, without syncing. */
 export function writeRun(path: string, entries: Iterable<KeyValues>): void {
   const file = new RunFile(path);
   try {
@@ -83,8 +83,7 @@ export function writeRun(path: string, entries: Iterable<KeyValues>): void {
 }
 
 /**
- * Opens a file for each path, has all of them written, and commits them together, for good; or
- * leaves none of them open.
+ * Opens a file for each path, calls `write`, and commits all files durably. Closes them on errors.
  */
 export async function writeFiles(
   paths: readonly string[],
@@ -102,7 +101,7 @@ export async function writeFiles(
   await syncFolder(folder);
 }
 
-/** Makes what was renamed in a folder last. */
+/** Syncs a folder, which makes the renames in it durable. */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r');
   try {

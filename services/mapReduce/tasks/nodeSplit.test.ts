@@ -20,10 +20,10 @@ async function pieces(text: string, splitBytes: number): Promise<(string | undef
   return Promise.all(tasks.map(readSplit));
 }
 
-describe('pieces of a file', () => {
+describe('the splits of a file', () => {
   const texts = ['one\ntwo\nthree\n', 'no end', '\n\n\n', 'ä\nöü\n', 'long line here\nx\n', ''];
 
-  it.each(texts)('are together the whole of %j, however it is cut', async (text) => {
+  it.each(texts)('concatenate to %j for any split size', async (text) => {
     for (let splitBytes = 1; splitBytes <= Buffer.byteLength(text) + 1; splitBytes++) {
       const found = await pieces(text, splitBytes);
       expect(found.map((piece) => piece ?? '').join('')).toBe(text);
@@ -32,11 +32,11 @@ describe('pieces of a file', () => {
     }
   });
 
-  it('are nothing where no line begins', async () => {
+  it('are undefined if no line starts in them', async () => {
     expect(await pieces('long line\nx\n', 4)).toEqual(['long line\n', undefined, 'x\n']);
   });
 
-  it('go on to the end of a line that is longer than what is read at a time', async () => {
+  it('extend to the end of a line that is longer than the lookahead', async () => {
     const line = `${'x'.repeat(200_000)}\n`;
     expect(await pieces(`${line}y\n`, 30_000)).toContain(line);
   });

@@ -1,31 +1,31 @@
-/** Reads a piece of a file: all lines that begin in it, whole, and no others. */
+/** Reads an input split as one string: all complete lines that start within its range. */
 import { isAscii } from 'node:buffer';
 import { type FileHandle, open } from 'node:fs/promises';
 import { assertUtf8, withoutMark } from '../input/nodeUtf8.js';
 import type { Split } from '../job/jobPlan.js';
 
-/** How much further a line is looked for at a time, bytes. */
+/** The read size while searching for the end of the last line, in bytes. */
 const furtherBytes = 64 * 1024;
-/** A line that reaches further beyond its piece is refused, bytes. */
+/** The last line may extend this many bytes beyond the split. */
 const lineBytesMax = 128 * 1024 * 1024;
 
 const lineEnd = 10;
 
-/** A piece of the file at a path. */
+/** A split whose `name` is the file's path. */
 export interface TitledSplit extends Split {
-  /** What people call the file, if not by its path. */
+  /** The file's name in error messages. Default: its path. */
   readonly title?: string | undefined;
 }
 
-/** Undefined for a piece in which no line begins, unless it is the first. */
+/** Returns the split's text, or undefined if it is not the first split and no line starts in it. */
 export async function readSplit(split: TitledSplit): Promise<string | undefined> {
   const { name, from, to, title = name } = split;
   const file = await open(name, 'r');
   try {
-    // A line begins at `from` if the byte before it ends another one.
+    // A line starts at `from` if the previous byte is a newline.
     const begin = Math.max(0, from - 1);
     const length = to - begin;
-    // With room for what its last line mostly needs: it need not be copied for that, then.
+    // Extra space for the rest of the last line usually avoids a copy.
     const room = Buffer.allocUnsafe(length + furtherBytes);
     const bytes = room.subarray(0, await fill(file, room, begin));
     const first = from === 0 ? 0 : bytes.indexOf(lineEnd) + 1;
@@ -42,7 +42,7 @@ export async function readSplit(split: TitledSplit): Promise<string | undefined>
   }
 }
 
-/** What is ASCII need not be decoded, which takes longer than to find that out. */
+/** Decodes and validates UTF-8. Checking for pure ASCII first is faster than always decoding. */
 function checkedText(bytes: Buffer, name: string, from: number): string {
   if (isAscii(bytes)) return bytes.toString('latin1');
   const text = bytes.toString('utf8');
@@ -50,7 +50,7 @@ function checkedText(bytes: Buffer, name: string, from: number): string {
   return from === 0 ? withoutMark(text) : text;
 }
 
-/** As much as there is. */
+/** Reads until the buffer is full or the file ends, and returns the byte count. */
 async function fill(file: FileHandle, bytes: Buffer, position: number): Promise<number> {
   let held = 0;
   while (held < bytes.length) {
@@ -61,7 +61,7 @@ async function fill(file: FileHandle, bytes: Buffer, position: number): Promise<
   return held;
 }
 
-/** Reads on to the end of the last line. */
+/** Extends `bytes` to the end of its last line. */
 async function withLineEnd(
   file: FileHandle,
   bytes: Buffer<ArrayBuffer>,

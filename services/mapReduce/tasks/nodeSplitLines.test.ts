@@ -14,7 +14,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const name = path.join(folder, 'input');
 
-/** Opens a piece for as long as it is looked at. */
+/** Opens a split for the duration of `use`. */
 function opened<T>(
   { from, to }: ByteRange,
   look: (lines: SplitLines, record: RecordAtHand) => T,
@@ -42,8 +42,8 @@ const text = fc.string({
   maxLength: 30,
 });
 
-describe('the lines of a piece', () => {
-  it('are those of its contents, however the file is cut', async () => {
+describe('the lines of a split', () => {
+  it('equal the lines of its contents, for any split size', async () => {
     await fc.assert(
       fc.asyncProperty(text, fc.integer({ min: 1, max: 12 }), async (all, splitBytes) => {
         writeFileSync(name, all);
@@ -57,7 +57,7 @@ describe('the lines of a piece', () => {
     );
   });
 
-  it('are whole where they are longer than what is read at a time', () => {
+  it('are complete even if longer than the read size', () => {
     const long = 'ä'.repeat(200_000);
     writeFileSync(name, `x\n${long}\ny\n`);
     expect(opened({ from: 0, to: 10 }, (lines) => [...lines])).toEqual(['x', long]);
@@ -65,7 +65,7 @@ describe('the lines of a piece', () => {
     expect(opened({ from: 300_000, to: 400_005 }, (lines) => [...lines])).toEqual(['y']);
   });
 
-  it('are read anew by whoever asks again', () => {
+  it('restart with each iteration', () => {
     writeFileSync(name, 'one\ntwo\n');
     opened({ from: 0, to: 8 }, (lines) => {
       for (const line of lines) {
@@ -76,7 +76,7 @@ describe('the lines of a piece', () => {
     });
   });
 
-  it('lack those that are left out', () => {
+  it('exclude skipped records', () => {
     writeFileSync(name, 'one\ntwo\nthree');
     const look = (lines: SplitLines) => [...lines];
     const all = { from: 0, to: 13 };
@@ -89,7 +89,7 @@ describe('the lines of a piece', () => {
     ).toEqual(['two']);
   });
 
-  it('are at hand one by one, also for whoever throws in the middle, and none in the end', () => {
+  it('each become the current record, which stays set if the consumer throws', () => {
     writeFileSync(name, 'one\ntwo\nthree');
     opened({ from: 0, to: 13 }, (lines, record) => {
       const seen = [...lines].map((_, place) => place);
@@ -111,28 +111,28 @@ describe('the lines of a piece', () => {
     });
   });
 
-  it('are not read behind the end of their map', () => {
+  it('cannot be read after the map call has ended', () => {
     writeFileSync(name, 'one\n');
     const rest = opened({ from: 0, to: 4 }, (lines) => lines);
-    expect(() => [...rest]).toThrow('while their map is under way');
+    expect(() => [...rest]).toThrow('during the map call');
   });
 
-  it('are no fault of a record where they cannot be read, and that is not to be hidden', () => {
-    // More than is read at a time.
+  it('blame no record for a read error, and rethrow it later', () => {
+    // Larger than the read size.
     writeFileSync(name, 'x\n'.repeat(200_000));
     opened({ from: 0, to: 400_000 }, (lines, record) => {
       let count = 0;
       const run = () => {
         for (const _ of lines) if (++count === 2) lines.close();
       };
-      expect(run).toThrow('while their map is under way');
+      expect(run).toThrow('during the map call');
       expect(count).toBeLessThan(200_000);
       expect(record.range).toBeUndefined();
-      expect(() => lines.assertRead()).toThrow('while their map is under way');
+      expect(() => lines.assertRead()).toThrow('during the map call');
     });
   });
 
-  it('of a file that is not there are an error at once', () => {
+  it('throw immediately for a missing file', () => {
     const split = { name: `${name}-none`, from: 0, to: 1 };
     const open = () => new SplitLines({ split, leftOut: [], record: new RecordAtHand() });
     expect(open).toThrow('ENOENT');

@@ -1,9 +1,8 @@
 /**
- * The lines that begin in a piece of a file, read while they are asked for: so a piece may be
- * larger than memory.
+ * Streams the lines that start within an input split, so that a split need not fit in memory.
  *
- * Reading waits for the disk. A worker has nothing else to do meanwhile, and a map that reads lines
- * in a plain loop is simpler, and several times as fast, as one that awaits each of them.
+ * Reads are synchronous. A worker has nothing else to do meanwhile, and a plain loop over lines is
+ * simpler and several times faster than awaiting each.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
 import { withoutMark } from '../input/nodeUtf8.js';
@@ -12,23 +11,23 @@ import type { RecordAtHand } from './currentRecord.js';
 import { LineCutter } from './nodeLineCutter.js';
 import type { TitledSplit } from './nodeSplit.js';
 
-/** So much is read at a time, bytes. */
+/** The read size, in bytes. */
 const chunkBytes = 256 * 1024;
 
 const lineEnd = 10;
 
 export interface SplitLinesOptions {
-  /** The name is a path here. */
+  /** The split, whose `name` is the file's path. */
   readonly split: TitledSplit;
   readonly leftOut: readonly ByteRange[];
-  /** Knows which line was handed out last, as long as there is another one. */
+  /** Set to each line before that line is yielded. */
   readonly record: RecordAtHand;
-  /** Where the file begins among those of its task, bytes (0). */
+  /** The file's offset within a task that has several files, in bytes. Default: 0. */
   readonly offset?: number | undefined;
 }
 
 export class SplitLines implements Iterable<string> {
-  /** Where the first line begins; undefined for a piece in which none does. */
+  /** The offset of the first line, or undefined if no line starts in the split. */
   readonly #first: number | undefined;
   readonly #options: SplitLinesOptions;
   readonly #leftOut: ReadonlySet<number>;
@@ -36,7 +35,7 @@ export class SplitLines implements Iterable<string> {
   #isOpen = true;
   #failure: { readonly error: unknown } | undefined;
 
-  /** Opens the file. Throws where that fails. */
+  /** Opens the file, and throws if that fails. */
   constructor(options: SplitLinesOptions) {
     this.#options = options;
     this.#leftOut = new Set(options.leftOut.map(({ from }) => from));
@@ -49,7 +48,7 @@ export class SplitLines implements Iterable<string> {
     }
   }
 
-  /** No line begins in it. So it is with an empty file, but that is a piece all the same. */
+  /** Whether the split lies entirely inside an earlier line. False for an empty file. */
   get isInsideLine(): boolean {
     return this.#first === undefined;
   }
@@ -77,20 +76,20 @@ export class SplitLines implements Iterable<string> {
     }
   }
 
-  /** The next line, or undefined at the end of the file. */
+  /** Returns the next line, or undefined at the end of the file. */
   #next(cutter: LineCutter, chunk: Buffer): string | undefined {
     for (;;) {
       const line = cutter.next();
       if (line !== undefined) return line;
       this.#options.record.letGo();
-      if (!this.#isOpen) throw new Error('lines are to be read while their map is under way');
+      if (!this.#isOpen) throw new Error('lines can only be read during the map call');
       const count = readSync(this.#descriptor, chunk, 0, chunk.length, cutter.end);
       if (count === 0) return cutter.last();
       cutter.push(chunk.subarray(0, count));
     }
   }
 
-  /** Throws what went wrong with the reading, in case that the map has caught it. */
+  /** Rethrows a read error, in case the map function caught it. */
   assertRead(): void {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
@@ -101,11 +100,11 @@ export class SplitLines implements Iterable<string> {
   }
 }
 
-/** Where the first line of a piece begins, or undefined for a piece in which none does. */
+/** Returns the offset of a split's first line, or undefined if no line starts in it. */
 function firstLine(descriptor: number, { from, to }: Split): number | undefined {
   if (from === 0) return 0;
   const chunk = Buffer.allocUnsafe(chunkBytes);
-  // A line begins at `from` if the byte before it ends another one.
+  // A line starts at `from` if the previous byte is a newline.
   for (let position = from - 1; position < to - 1; ) {
     const wanted = Math.min(chunk.length, to - 1 - position);
     const count = readSync(descriptor, chunk, 0, wanted, position);

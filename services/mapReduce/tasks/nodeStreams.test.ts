@@ -6,7 +6,7 @@ import { sort } from '../apps/sort.js';
 import { streamMap, streamReduce } from './nodeStreams.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
 
-/** What is written. */
+/** Returns everything that `run` writes. */
 function written(run: (output: Writable) => Promise<void>): Promise<string> {
   let out = '';
   const write = (some: Buffer, _: string, done: () => void) => {
@@ -16,7 +16,7 @@ function written(run: (output: Writable) => Promise<void>): Promise<string> {
   return run(new Writable({ write })).then(() => out);
 }
 
-/** Input that arrives in pieces of so many bytes. */
+/** Maps a text that arrives in chunks of `size` bytes. */
 function mapped(app: MapReduceApp, text: string, size = 5): Promise<string> {
   const bytes = Buffer.from(text);
   const pieces = Array.from({ length: Math.ceil(bytes.length / size) }, (_, piece) =>
@@ -43,22 +43,22 @@ describe('an app between streams', () => {
   it.each([
     ['lines', sort],
     ['contents', { ...sort, reads: undefined, map: mapContents }],
-  ])('that reads %s is given all of the input', async (_, app) => {
+  ])('that reads %s receives all of the input', async (_, app) => {
     expect(await piped(app as MapReduceApp, 'b\r\nä\n\nb\nlast')).toBe('\nb\nb\nlast\nä\n');
   });
 
-  it('hands on values that hold what other programs take for the end of a line', async () => {
+  it('preserves characters that other programs treat as line breaks', async () => {
     const line = 'a\u2028b\u2029c\u0085d\re';
     expect(await piped(grep({ pattern: 'a' }), `${line}\nx\n`)).toBe(`- ${line}\n`);
   });
 
-  it('takes keys in any order, and none that comes back', async () => {
+  it('accepts keys in any order, but rejects one that reappears', async () => {
     expect(await reduced(sort, 'b\t1\nb\t1\na\t1\n')).toBe('b\nb\na\n');
     const torn = reduced(sort, 'the\t1\nThe\t1\nthe\t1\n');
-    await expect(torn).rejects.toThrow('the key the comes back after others');
+    await expect(torn).rejects.toThrow('the key the reappears after other keys');
   });
 
-  it('is given the values of a key as they come', async () => {
+  it('receives the values of a key lazily', async () => {
     let read = 0;
     const endless = function* (): Generator<KeyValues> {
       for (;;) yield { key: 'a', values: `${read++}` };

@@ -1,7 +1,6 @@
 /**
- * An app between standard input and standard output, as Hadoop Streaming has it: a mapper reads
- * lines and prints pairs, a key and its values with a tab between them; somebody else brings lines
- * with the same key together; a reducer reads them, and prints lines of output.
+ * Runs an app as Hadoop Streaming filters. The mapper reads lines and prints tab-separated pairs.
+ * An external sort groups them by key. The reducer reads the pairs and prints output lines.
  */
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
@@ -15,17 +14,17 @@ import { MapCalls } from './nodeMapCalls.js';
 import { PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, outputLines, pairLine } from './pairLine.js';
 
-/** The map is called with whole lines, about so many characters at a time. */
+/** The map function is called with batches of whole lines of about this many characters. */
 const pieceLength = 4 * 1024 * 1024;
 const bytesMax = 64 * 1024 * 1024;
 
-/** What the map is told its input is called, as Hadoop says it. */
+/** The input's name, from the environment variables that Hadoop sets. */
 function inputName(): string {
   const { mapreduce_map_input_file: name, map_input_file: oldName } = process.env;
   return name ?? oldName ?? '-';
 }
 
-/** Lines in, pairs out; pairs of a key are combined where the app can do that. */
+/** Maps input lines to pairs, applying the app's combiner if it has one. */
 export async function streamMap(
   app: MapReduceApp,
   input: Readable,
@@ -66,12 +65,12 @@ export async function streamMap(
 }
 
 async function write(output: Writable, text: string): Promise<void> {
-  // Nothing comes of what is written after an error, and nobody says so.
+  // Writes to a failed stream are silently dropped, so check first.
   if (output.errored) throw output.errored;
   if (text !== '' && !output.write(text)) await once(output, 'drain');
 }
 
-/** Answers once all that was written has left. */
+/** Resolves when all earlier writes have been flushed. */
 async function flush(output: Writable): Promise<void> {
   await write(output, '');
   await new Promise<void>((resolve, reject) => {
@@ -79,7 +78,7 @@ async function flush(output: Writable): Promise<void> {
   });
 }
 
-/** Pairs in, lines of output out. Rejects where the lines of a key do not stand together. */
+/** Reduces pairs to output lines. Rejects if the lines of a key are not adjacent. */
 export async function streamReduce(
   app: MapReduceApp,
   input: Iterable<KeyValues>,
@@ -96,7 +95,7 @@ export async function streamReduce(
   await flush(output);
 }
 
-/** The same lines as in a file; a line separator of Unicode, for one, ends none. */
+/** Splits lines as for files: Unicode line separators, for example, do not end a line. */
 async function* linesFrom(input: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
   const cutter = new LineCutter({ name: 'the input' });
   const checked = (line: string): string => {

@@ -7,7 +7,7 @@ import { type KeyValues, valuesOf } from './pairLine.js';
 const plain: MapReduceApp = { map: () => {}, reduce: () => undefined };
 const counting = { ...plain, combine: (one: number, other: number) => one + other };
 
-/** What is read of runs while that can be. */
+/** Runs that were read into arrays while they were valid. */
 type Read = readonly (readonly KeyValues[])[];
 const readAll = (runs: Runs): Read => runs.map((run) => [...run]);
 
@@ -26,7 +26,7 @@ const sum = (values: readonly unknown[]) =>
 const pairs = Array.from({ length: 1_000 }, (_, at) => [`key ${(at * 7) % 300}`, 1] as const);
 
 describe('buffered pairs', () => {
-  it('leave sorted, each in the partition of its key', () => {
+  it('are returned sorted, each in the partition of its key', () => {
     const { last } = filled(plain, pairs);
     expect(last).toHaveLength(2);
     for (const run of last) {
@@ -38,13 +38,13 @@ describe('buffered pairs', () => {
     expect(allValues(last)).toHaveLength(pairs.length);
   });
 
-  it('are one for each key where the app can combine them', () => {
+  it('are reduced to one per key by a combiner', () => {
     const { last } = filled(counting, pairs);
     expect(last.flat()).toHaveLength(300);
     expect(sum(allValues(last))).toBe(pairs.length);
   });
 
-  it.each([plain, counting])('are spilled before they take too much', (app) => {
+  it.each([plain, counting])('are spilled before they exceed the limit', (app) => {
     const { spills, last } = filled(app, pairs, 4_096);
     expect(spills.length).toBeGreaterThan(3);
     expect(spills.length).toBeLessThan(100);
@@ -52,7 +52,7 @@ describe('buffered pairs', () => {
     expect(sum([...spills, last].flatMap(allValues))).toBe(pairs.length);
   });
 
-  it('count what combined values take', () => {
+  it('count the size of combined values', () => {
     const joining = { ...plain, combine: (one: string, other: string) => one + other };
     const many = Array.from({ length: 300 }, () => ['one', 'x'.repeat(100)] as const);
     const { spills, last } = filled(joining, many, 10_000);
@@ -61,7 +61,7 @@ describe('buffered pairs', () => {
     expect(texts.join('')).toHaveLength(30_000);
   });
 
-  it('are what they were when they were emitted, whatever becomes of them', () => {
+  it('are unaffected by mutation after they were emitted', () => {
     const place = { at: 1 };
     const app: MapReduceApp<{ at: number }[]> = {
       ...plain,
@@ -75,7 +75,7 @@ describe('buffered pairs', () => {
     expect(allValues(readAll(buffer.take()))).toEqual([[{ at: 0 }, { at: 1 }, { at: 2 }]]);
   });
 
-  it.each([1, 10_000])('are all there, whatever they are, with %i bytes of memory', (bytesMax) => {
+  it.each([1, 10_000])('survive for any keys and values, with %i bytes of memory', (bytesMax) => {
     const one = fc.tuple(fc.string({ unit: 'binary' }), fc.jsonValue());
     const app = { ...plain, partition: (key: string) => key.length % 2 };
     fc.assert(
@@ -93,30 +93,30 @@ describe('buffered pairs', () => {
     );
   });
 
-  it.each([undefined, Number.NaN, () => 1, 1n])('are refused with the value %s', (value) => {
+  it.each([undefined, Number.NaN, () => 1, 1n])('are rejected with the value %s', (value) => {
     const buffer = new PairBuffer({ app: plain, parts: 1, bytesMax: 1, spill: () => {} });
-    expect(() => buffer.add('a', value as never)).toThrow('the value of "a" is no JSON');
-    expect(() => buffer.add(1 as never, 1)).toThrow('a key is a text, and not number');
+    expect(() => buffer.add('a', value as never)).toThrow('the value of "a" is not JSON');
+    expect(() => buffer.add(1 as never, 1)).toThrow('a key must be a string, not number');
   });
 
-  it.each([undefined, Number.NaN])('are refused where they are combined to %s', (nothing) => {
+  it.each([undefined, Number.NaN])('are rejected if they are combined to %s', (nothing) => {
     const app = { ...plain, combine: () => nothing };
     const twice = [
       ['a', 1],
       ['a', 2],
     ] as const;
-    expect(() => filled(app, twice)).toThrow('the value of "a" is no JSON');
+    expect(() => filled(app, twice)).toThrow('the value of "a" is not JSON');
   });
 
-  it('are refused with a value that JSON says nothing of', () => {
+  it('are rejected with a value whose toJSON returns undefined', () => {
     const silent = { toJSON: () => undefined } as unknown as Json;
-    expect(() => filled(plain, [['a', silent]])).toThrow('the value of "a" is no JSON');
+    expect(() => filled(plain, [['a', silent]])).toThrow('the value of "a" is not JSON');
   });
 
-  it('are refused by a partition that is none', () => {
+  it('are rejected if the partition is out of range', () => {
     const wrong = { ...plain, partition: () => 2 };
     expect(() => filled(wrong, [['a', 1]])).toThrow(
-      'partition("a", 2) is no whole number from 0 to 1',
+      'partition("a", 2) is not an integer from 0 to 1',
     );
   });
 });

@@ -1,51 +1,50 @@
 /**
- * Pairs that a map emits, in memory until they are too many: then they leave as sorted runs, one
- * for each partition.
+ * Buffers the pairs that a map function emits. When the buffer is full, it spills one sorted run
+ * per partition.
  *
- * The values of a key are kept together, and with a `combine` there is one of them for each key: so
- * what is sorted is keys, of which there are few even where pairs are many.
+ * Values are grouped by key, or combined into one, so only the distinct keys have to be sorted.
  */
 import type { Json, MapReduceApp } from '../app.js';
 import { type KeyValues, keyOrder } from './pairLine.js';
 import { partition as hashPartition } from './partition.js';
 import { ValueChains } from './valueChains.js';
 
-/** Sorted runs, by partition; empty ones too. */
+/** One sorted, possibly empty, run per partition. */
 export type Runs = readonly Iterable<KeyValues>[];
 
 export interface PairBufferOptions {
   readonly app: MapReduceApp;
-  /** How many partitions there are. */
+  /** The number of partitions. */
   readonly parts: number;
-  /** The pairs leave when they take about so much, bytes. */
+  /** The approximate size at which the buffer spills, in bytes. */
   readonly bytesMax: number;
-  /** Has read all that it wants to read of the runs when it returns. */
+  /** Receives the spilled runs, which are valid only until it returns. */
   readonly spill: (runs: Runs) => void;
-  /** Is called when there is nothing more of them in memory, but garbage. */
+  /** Called after a spill, when the spilled pairs have become garbage. */
   readonly onSpilled?: () => void;
 }
 
 /**
- * What a key takes besides its characters: its head, its place in a table that is half empty, or
- * is being copied, and in the lists that are sorted.
+ * The estimated overhead per key, in bytes: its header, its slot in a half-empty or growing hash
+ * table, and its slot in the sorted lists.
  */
 const keyBytes = 160;
-/** What a value on the heap takes besides what is in it: its head, and its place in another. */
+/** The estimated overhead per heap value, in bytes: its header and the reference to it. */
 const valueBytes = 48;
 
 export class PairBuffer {
   readonly #options: PairBufferOptions;
-  /** The one value of each key where they are combined, and else the chain of them. */
+  /** For each key, its combined value or, without a combiner, the address of its value chain. */
   #values = new Map<string, Json>();
   readonly #chains = new ValueChains();
-  /** What keys take, and combined values. */
+  /** The estimated size of the keys and combined values. */
   #heapBytes = 0;
 
   constructor(options: PairBufferOptions) {
     this.#options = options;
   }
 
-  /** Takes what a map emits. Throws for what is no text as a key, or no JSON as a value. */
+  /** Adds a pair. Throws if the key is not a string or the value is not JSON. */
   readonly add: (key: string, value: Json) => void = (key, value) => {
     assertPair(key, value);
     const { app, bytesMax, spill, onSpilled } = this.#options;
@@ -61,7 +60,7 @@ export class PairBuffer {
     onSpilled?.();
   };
 
-  /** All that is there leaves. It is to be read before anything else is added. */
+  /** Removes all pairs and returns them as runs, which must be read before the next `add`. */
   take(): Runs {
     const { app, parts } = this.#options;
     const partitionOf = app.partition?.bind(app) ?? hashPartition;
@@ -81,7 +80,7 @@ export class PairBuffer {
     });
   }
 
-  /** Nothing is there, and what has left cannot be read any more: its memory is for others. */
+  /** Empties the buffer and releases its memory. Invalidates the runs from `take`. */
   clear(): void {
     this.#values = new Map();
     this.#heapBytes = 0;
@@ -104,7 +103,7 @@ export class PairBuffer {
 
   #combine(app: MapReduceApp, key: string, before: Json | undefined, value: Json): void {
     const own = typeof value === 'number' ? value : (JSON.parse(jsonOf(key, value)) as Json);
-    // How much of two is left when they are one is not known; but numbers do not grow.
+    // Assume that combining saves no space, except for numbers, which do not grow.
     if (typeof value !== 'number') this.#heapBytes += sizeOf(own);
     if (before === undefined) this.#begin(key, own);
     else {
@@ -115,20 +114,17 @@ export class PairBuffer {
   }
 }
 
-/**
- * A text that is long may be a slice of a much longer one, which is kept for as long as it is: what
- * has been through JSON is a text of its own.
- */
+/** Copies a long string, which may be a slice that retains a much larger one. */
 function owned(text: string): string {
   return text.length < sliceLengthMin ? text : (JSON.parse(JSON.stringify(text)) as string);
 }
 
-/** Shorter slices are copied by themselves. */
+/** V8 already copies slices that are shorter than this. */
 const sliceLengthMin = 13;
 
-/** What JSON would silently make something else of is refused where it can be seen at a glance. */
+/** Rejects the values that JSON would silently alter, as far as a shallow check can tell. */
 function assertPair(key: unknown, value: unknown): void {
-  if (typeof key !== 'string') throw new TypeError(`a key is a text, and not ${typeof key}`);
+  if (typeof key !== 'string') throw new TypeError(`a key must be a string, not ${typeof key}`);
   switch (typeof value) {
     case 'number':
       if (Number.isFinite(value)) return;
@@ -150,10 +146,10 @@ function jsonOf(key: string, value: Json): string {
 }
 
 function noJson(key: string, value: unknown): string {
-  return `the value of ${JSON.stringify(key)} is no JSON: ${String(value)}`;
+  return `the value of ${JSON.stringify(key)} is not JSON: ${String(value)}`;
 }
 
-/** About what a value takes on the heap, bytes. */
+/** Estimates a value's size on the heap, in bytes. */
 function sizeOf(value: Json): number {
   if (typeof value === 'string') return valueBytes + 2 * value.length;
   if (typeof value !== 'object' || value === null) return valueBytes;
@@ -162,5 +158,5 @@ function sizeOf(value: Json): number {
 }
 
 function outside(key: string, parts: number): string {
-  return `partition(${JSON.stringify(key)}, ${parts}) is no whole number from 0 to ${parts - 1}`;
+  return `partition(${JSON.stringify(key)}, ${parts}) is not an integer from 0 to ${parts - 1}`;
 }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { keyOrder, outputLines, pairLine, parsePairLine, valuesOf } from './pairLine.js';
 
 describe('a pair as a line', () => {
-  it('comes back as it was, whatever is in it', () => {
+  it('round-trips for any key and values', () => {
     const key = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('"', '"a"', '\ud800', ''));
     fc.assert(
       fc.property(key, fc.array(fc.jsonValue(), { minLength: 1 }), (name, some) => {
@@ -19,13 +19,16 @@ describe('a pair as a line', () => {
     );
   });
 
-  it('has its key first, as people and programs that sort want it', () => {
+  it('starts with its key, so that line sorting works', () => {
     expect(pairLine({ key: 'a b', values: '1,"x"' })).toBe('a b\t1,"x"\n');
   });
 
-  it.each(['', 'no tab', 'a\tno JSON', '"a\t1', 'a\t', 'a\t1,'])('is not read from %j', (line) => {
-    expect(() => valuesOf(parsePairLine(line))).toThrow('no pair');
-  });
+  it.each(['', 'no tab', 'a\tno JSON', '"a\t1', 'a\t', 'a\t1,'])(
+    'is not parsed from %j',
+    (line) => {
+      expect(() => valuesOf(parsePairLine(line))).toThrow('expected a key');
+    },
+  );
 });
 
 describe('the lines of an output', () => {
@@ -40,21 +43,21 @@ describe('the lines of an output', () => {
   });
 });
 
-describe('what a reduce may not answer', () => {
+describe('an invalid reduce result', () => {
   it.each([
     [null, 'null'],
     [true, 'true'],
     [{ a: 1 }, 'an object'],
-    [[undefined], 'several, and undefined among them,'],
-    [['a', [1]], 'several, and an object among them,'],
-  ])('is said in plain words: %j', (output, what) => {
+    [[undefined], 'an iterable containing undefined'],
+    [['a', [1]], 'an iterable containing an object'],
+  ])('is described in the error: %j', (output, what) => {
     const lines = () => [...outputLines('k', output as never)];
-    expect(lines).toThrow(`reduce answered ${what} for "k": answer a text, a number`);
+    expect(lines).toThrow(`reduce returned ${what} for "k": return a string, a number`);
   });
 });
 
 describe('the order of keys', () => {
-  it('is that of code units, unless the app has one', () => {
+  it('is by code units, unless the app defines one', () => {
     const app = { map: () => {}, reduce: () => undefined };
     expect(['b', 'a', 'B', ''].sort(keyOrder(app))).toEqual(['', 'B', 'a', 'b']);
     const byLength = { ...app, compare: (one: string, other: string) => one.length - other.length };

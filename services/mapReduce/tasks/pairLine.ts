@@ -1,26 +1,25 @@
 /**
- * Pairs as lines of text, for files between map and reduce, and for streams: the key, a tab, and
- * its value as JSON, or several values with commas between them. A key that would not survive as it
- * is, is written as JSON too.
+ * The line format of pairs in intermediate files and streams: the key, a tab, and comma-separated
+ * JSON values. A key with special characters is written as a JSON string.
  */
 import type { Json, MapReduceApp, Output } from '../app.js';
 
-/** A key, and some of its values. */
+/** A key and some of its values. */
 export interface KeyValues {
   readonly key: string;
-  /** As JSON, with commas between them; at least one. */
+  /** One or more JSON values, separated by commas. */
   readonly values: string;
 }
 
-/** Control characters end lines and fields; lone surrogates are no UTF-8; a quote begins JSON. */
+/** Keys that need quoting: with control characters, lone surrogates or a leading quote. */
 const special = /^"|[\p{Cc}\p{Cs}]/u;
 
-/** With its line end. */
+/** Formats an entry as a line, including the newline. */
 export function pairLine({ key, values }: KeyValues): string {
   return `${special.test(key) ? JSON.stringify(key) : key}\t${values}\n`;
 }
 
-/** Of a line without its end. Throws for what is none: one line. */
+/** Parses a line without its newline. Throws if it is malformed. */
 export function parsePairLine(line: string): KeyValues {
   const tab = line.indexOf('\t');
   if (tab < 0) throw noPair(line);
@@ -34,25 +33,22 @@ export function parsePairLine(line: string): KeyValues {
   }
 }
 
-/** Throws where they are none: one line. */
+/** Parses an entry's values. Throws if they are malformed. */
 export function valuesOf({ key, values }: KeyValues): readonly Json[] {
   try {
     const all = JSON.parse(`[${values}]`) as Json[];
     if (all.length > 0) return all;
   } catch {
-    // It is refused below.
+    // Reported below.
   }
   throw noPair(`${key}\t${values}`);
 }
 
 function noPair(line: string): SyntaxError {
-  return new SyntaxError(`no pair of a key, a tab and JSON: ${line.slice(0, 80)}`);
+  return new SyntaxError(`expected a key, a tab and JSON: ${line.slice(0, 80)}`);
 }
 
-/**
- * The lines of an output that a reduce has answered for a key, as they are asked for, with what
- * separates it from that. Throws for what is none: one line.
- */
+/** Lazily formats a reduce result as output lines. Throws if the result has an invalid type. */
 export function outputLines(key: string, output: Output, separator = ' '): Iterable<string> {
   if (output === undefined) return [];
   const before = `${key}${separator}`;
@@ -67,7 +63,7 @@ function* severalLines(
   all: Iterable<string | number>,
 ): Generator<string> {
   for (const one of all) {
-    if (!isOne(one)) throw noOutput(key, `several, and ${nameOf(one)} among them,`);
+    if (!isOne(one)) throw noOutput(key, `an iterable containing ${nameOf(one)}`);
     yield outputLine(key, before, one);
   }
 }
@@ -89,16 +85,16 @@ function nameOf(output: unknown): string {
 }
 
 function noOutput(key: string, what: string): TypeError {
-  const wanted = 'answer a text, a number, several of these, or undefined for no line';
-  return new TypeError(`reduce answered ${what} for ${JSON.stringify(key)}: ${wanted}`);
+  const wanted = 'return a string, a number, an iterable of these, or undefined for no line';
+  return new TypeError(`reduce returned ${what} for ${JSON.stringify(key)}: ${wanted}`);
 }
 
-/** As `Array.prototype.sort` takes it. */
+/** A key comparator for `Array.prototype.sort`. */
 export type KeyOrder = (one: string, other: string) => number;
 
 const byUnits: KeyOrder = (one, other) => (one < other ? -1 : Number(one > other));
 
-/** By the app's order; keys that are alike in it stand beside each other all the same. */
+/** The app's key order. Ties are broken by code units, so that identical keys stay adjacent. */
 export function keyOrder(app: MapReduceApp): KeyOrder {
   const compare = app.compare?.bind(app);
   if (compare === undefined) return byUnits;

@@ -1,6 +1,6 @@
-/** Which output a key belongs to, unless the app says so itself. */
+/** The default partitioner. */
 
-/** FNV-1a over the UTF-16 code units of the key: the same on every worker. */
+/** Hashes the key's UTF-16 code units with FNV-1a, which gives the same result on every worker. */
 export function partition(key: string, parts: number): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < key.length; at++) {

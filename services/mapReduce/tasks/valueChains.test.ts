@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ValueChains } from './valueChains.js';
 
-/** Keys and values in the order in which they come. */
+/** Keys and values in insertion order. */
 type Pairs = readonly (readonly [key: string, value: fc.JsonValue])[];
 
 function kept(chains: ValueChains, pairs: Pairs): Map<string, number> {
@@ -26,7 +26,7 @@ function assertKept(chains: ValueChains, pairs: Pairs): void {
 }
 
 describe('chains of values', () => {
-  it('have all that was put in them, in its order', () => {
+  it('return all appended values in order', () => {
     const text = fc
       .tuple(fc.string({ unit: 'binary' }), fc.nat(70))
       .map(([one, n]) => one.repeat(n));
@@ -41,15 +41,18 @@ describe('chains of values', () => {
     );
   });
 
-  it.each(['x', 'ä', '漢', '😀', '\ud800'])('have values longer than a chunk, of %j', (unit) => {
-    const lengths = [1, 262_130, 5, 300_000, 0];
-    assertKept(
-      new ValueChains(),
-      lengths.map((length, at) => [`k${at % 2}`, unit.repeat(length)]),
-    );
-  });
+  it.each(['x', 'ä', '漢', '😀', '\ud800'])(
+    'hold values longer than a chunk, made of %j',
+    (unit) => {
+      const lengths = [1, 262_130, 5, 300_000, 0];
+      assertKept(
+        new ValueChains(),
+        lengths.map((length, at) => [`k${at % 2}`, unit.repeat(length)]),
+      );
+    },
+  );
 
-  it('leave as texts of about 32 KiB, however many values there are', () => {
+  it('yield batches of about 32 KiB', () => {
     const chains = new ValueChains();
     const count = 100_000;
     const chain = kept(
@@ -62,7 +65,7 @@ describe('chains of values', () => {
     expect(parsed(texts)).toEqual(Array.from({ length: count }, (_, value) => value));
   });
 
-  it('take what they say, and little more than their text', () => {
+  it('report their size, which is little more than their text', () => {
     const chains = new ValueChains();
     const value = 'x'.repeat(1_000);
     kept(
@@ -75,7 +78,7 @@ describe('chains of values', () => {
     expect(chains.bytes).toBe(0);
   });
 
-  it('can be read side by side', () => {
+  it('can be read concurrently', () => {
     const chains = new ValueChains();
     const pairs: Pairs = Array.from({ length: 20_000 }, (_, at) => [`k${at % 2}`, at]);
     const [one, other] = [...kept(chains, pairs).values()].map((chain) => chains.texts(chain));

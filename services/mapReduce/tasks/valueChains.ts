@@ -1,21 +1,21 @@
 /**
- * The values of many keys, as JSON in bytes: outside of the heap, where a value takes what its text
- * takes and little more, and nothing has to be collected.
+ * Stores the values of many keys as JSON bytes outside the heap, with little overhead per value and
+ * no garbage.
  *
- * The values of a key are a chain of records in chunks of memory. A record is a word with the
- * address of the next one, a word with its length and whether a value begins with it, and bytes.
- * The last record of a chain points to the first, so that its own address is all that has to be
- * known of the chain. A value that does not fit into its chunk goes on in another record.
+ * A key's values form a circular linked list of records in memory chunks. A record has one word
+ * with the next record's address, one word with its length and a start-of-value flag, and the
+ * bytes. A chain is identified by its last record, which points to the first. A value that does not
+ * fit into its chunk continues in another record.
  */
 
-/** 256 KiB each. */
+/** The chunk size in 32-bit words: 256 KiB. */
 const chunkWords = 2 ** 16;
-/** Where less is left of a chunk, nothing is begun in it. */
+/** No record starts in a chunk that has fewer free words than this. */
 const leastWords = 16;
 const headWords = 2;
-/** A text of values is ended after so much, so that none is without bounds, bytes. */
+/** A batch of values ends once it reaches this many bytes. */
 const textBytes = 32 * 1024;
-/** What is longer is encoded faster by what the platform has for it. */
+/** Up to this length, a loop copies or encodes faster than the built-in functions. */
 const shortLength = 48;
 const comma = 44;
 
@@ -25,25 +25,25 @@ interface Chunk {
 }
 
 /**
- * Chunks that were used. Those of one map are those of the next: if they were left to the collector
- * there would be both for a while, as it gives such memory back on a thread that may be late.
+ * A pool of free chunks. Without it, old and new chunks would coexist for a while, because the
+ * garbage collector frees such memory on a background thread.
  */
 const spare: Chunk[] = [];
 
 export class ValueChains {
   readonly #chunks: Chunk[] = [];
   readonly #encoder = new TextEncoder();
-  /** Nothing is in it between two texts: so all who read have the same one. */
+  /** Empty between batches, so concurrent readers can share it. */
   readonly #text = new ByteText();
-  /** Where the next record begins, in words. */
+  /** The address of the next record, in words. */
   #end = 0;
 
-  /** What all of them take. */
+  /** The memory used by all chains. */
   get bytes(): number {
     return 4 * this.#end;
   }
 
-  /** Puts a value behind a chain, or begins one. Answers the chain from now on. */
+  /** Appends a value to a chain, or starts a new one. Returns the chain's new address. */
   append(chain: number | undefined, json: string): number {
     let tail = chain;
     let rest = json;
@@ -67,7 +67,7 @@ export class ValueChains {
     return tail!;
   }
 
-  /** The values of a chain in their order: some at a time, with commas between them. */
+  /** Yields a chain's values in order, in comma-separated batches. */
   *texts(chain: number): Generator<string> {
     const text = this.#text;
     for (let at = chain; ; ) {
@@ -87,7 +87,7 @@ export class ValueChains {
     yield text.take();
   }
 
-  /** Nothing is in them any more, and nothing of them may be read. Their memory is used again. */
+  /** Invalidates all chains and returns their memory to the pool. */
   clear(): void {
     this.#end = 0;
     spare.push(...this.#chunks.splice(0));
@@ -97,7 +97,7 @@ export class ValueChains {
     return this.#chunks[Math.floor(address / chunkWords)]!;
   }
 
-  /** The chunk in which the next record begins. */
+  /** Returns the chunk for the next record, allocating it if necessary. */
   #open(): Chunk {
     const left = chunkWords - (this.#end % chunkWords);
     if (left < leastWords) this.#end += left;
@@ -106,7 +106,7 @@ export class ValueChains {
     return this.#chunks[number]!;
   }
 
-  /** As much of a text as there is room for. */
+  /** Encodes as much of the text as fits. */
   #encode(text: string, bytes: Uint8Array, from: number): { read: number; written: number } {
     if (text.length <= Math.min(shortLength, bytes.length - from)) {
       let at = 0;
@@ -129,7 +129,7 @@ function newChunk(): Chunk {
 const separator = Uint8Array.of(comma);
 const decoder = new TextDecoder();
 
-/** Bytes that become one text. */
+/** Accumulates bytes and decodes them as one string. */
 class ByteText {
   readonly #usual = new Uint8Array(2 * textBytes);
   #bytes = this.#usual;
@@ -150,7 +150,7 @@ class ByteText {
   take(): string {
     const text = decoder.decode(this.#bytes.subarray(0, this.length));
     this.length = 0;
-    // What was made for a long value is not kept.
+    // Release a buffer that was enlarged for a long value.
     this.#bytes = this.#usual;
     return text;
   }
