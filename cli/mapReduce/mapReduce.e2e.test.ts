@@ -8,15 +8,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
-import { outputs } from '../../services/mapReduce/outputs.fixture.js';
-import { sequential } from '../../services/mapReduce/sequential.fixture.js';
+import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
+import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
 import { mainPath, Workplace } from '../commandRun.fixture.js';
 
 const slow = fileURLToPath(
   new URL('../../services/mapReduce/awkward/slow.fixture.js', import.meta.url),
 );
-const place = new Workplace();
-const { folder } = place;
+const workplace = new Workplace();
+const { folder } = workplace;
 const inFolder = (name: string) => path.join(folder, name);
 const reduce = 'export const reduce = (_, values) => [...values].length;';
 
@@ -39,7 +39,7 @@ beforeAll(() => {
   mkdirSync(inFolder('empty'));
   writeFileSync(inFolder('taken/mr-out-3'), 'foreign file');
 });
-afterAll(() => place.remove());
+afterAll(() => workplace.remove());
 
 describe('a job that cannot run', () => {
   const text = exampleNames[0]!;
@@ -86,9 +86,9 @@ describe('a job that cannot run', () => {
 
   it.concurrent.each(cases)(
     '%s: is reported in one line and leaves nothing behind',
-    async (_, words, line) => {
-      const out = words.includes('--out') ? [] : ['--out', `of ${words.join(' ')}`];
-      const run = place.run('mapreduce', 'run', '--workers', '1', ...out, ...words);
+    async (_, args, line) => {
+      const out = args.includes('--out') ? [] : ['--out', `of ${args.join(' ')}`];
+      const run = workplace.run('mapreduce', 'run', '--workers', '1', ...out, ...args);
       expect([1, 2]).toContain(await run.ended);
       expect(run.stderr).toMatch(line);
       expect(run.stderr.trimEnd().split('\n')).toHaveLength(1);
@@ -108,8 +108,8 @@ describe('an app as two filters', () => {
     const map = filter('map --app wordCount');
     const sorted = `cat *.txt | ${map} | LC_ALL=C sort | ${filter('reduce --app wordCount')}`;
     const { stdout } = await promisify(execFile)('sh', ['-c', sorted], { cwd: folder });
-    const wanted = await sequential(wordCount, folder, exampleNames);
-    expect(stdout.trimEnd().split('\n').sort()).toEqual(wanted);
+    const expected = await runSequentially(wordCount, folder, exampleNames);
+    expect(stdout.trimEnd().split('\n').sort()).toEqual(expected);
   });
 
   it('exits silently on a broken pipe, and reports other write errors', async () => {
@@ -133,16 +133,16 @@ describe('an app as two filters', () => {
 
 describe('a run', () => {
   it('tolerates an app that sends IPC messages, with many workers', async () => {
-    const words = ['--app', 'sends.js', '--reduce', '1', '--out', 'sent', '--workers', '12'];
-    const run = place.run('mapreduce', 'run', ...words, ...exampleNames);
+    const args = ['--app', 'sends.js', '--reduce', '1', '--out', 'sent', '--workers', '12'];
+    const run = workplace.run('mapreduce', 'run', ...args, ...exampleNames);
     expect(await run.ended).toBe(0);
     expect(run.stderr).toBe('');
     expect(run.stdout).toContain('0 reassigned');
   });
 
   it('is stopped by Ctrl-C, and leaves neither outputs nor processes', async () => {
-    const words = ['--app', slow, '--set', 'ms=60000', '--out', 'stopped', '--workers', '2'];
-    const run = place.run('mapreduce', 'run', ...words, ...exampleNames);
+    const args = ['--app', slow, '--set', 'ms=60000', '--out', 'stopped', '--workers', '2'];
+    const run = workplace.run('mapreduce', 'run', ...args, ...exampleNames);
     await run.printed(/mapping/u);
     await eventually(() => expect(existsSync(inFolder('stopped'))).toBe(true));
     run.signalGroup('SIGINT');
@@ -153,8 +153,8 @@ describe('a run', () => {
   });
 
   it('skips and reports input that always fails, with --skip', async () => {
-    const words = ['--app', 'throws.js', '--attempts', '2', '--skip', '--out', 'skipped'];
-    const run = place.run('mapreduce', 'run', '--workers', '1', ...words, exampleNames[0]!);
+    const args = ['--app', 'throws.js', '--attempts', '2', '--skip', '--out', 'skipped'];
+    const run = workplace.run('mapreduce', 'run', '--workers', '1', ...args, exampleNames[0]!);
     expect(await run.ended).toBe(0);
     expect(run.stdout).toMatch(/skipped: bytes 0 to \d+ of being_ernest\.txt: no\?good/u);
   });
@@ -162,16 +162,16 @@ describe('a run', () => {
   it('runs a user-defined app', async () => {
     writeFileSync(inFolder('words'), 'stop post spot\nalone\nspot pots\n');
     const app = fileURLToPath(new URL('../../examples/mapReduce/anagrams.js', import.meta.url));
-    const run = place.run('mapreduce', 'run', '--app', app, '--out', 'anagrams', 'words');
+    const run = workplace.run('mapreduce', 'run', '--app', app, '--out', 'anagrams', 'words');
     expect(await run.ended).toBe(0);
-    expect(outputs(inFolder('anagrams'))).toEqual(['opst post pots spot stop']);
+    expect(readOutputs(inFolder('anagrams'))).toEqual(['opst post pots spot stop']);
   });
 
   it('has the same outputs with small splits and very little memory', async () => {
-    const run = async (out: string, ...words: string[]) => {
-      const job = ['--app', 'indexer', '--reduce', '3', '--out', out, ...words];
-      expect(await place.run('mapreduce', 'run', ...job, ...exampleNames).ended).toBe(0);
-      return outputs(inFolder(out));
+    const run = async (out: string, ...args: string[]) => {
+      const job = ['--app', 'indexer', '--reduce', '3', '--out', out, ...args];
+      expect(await workplace.run('mapreduce', 'run', ...job, ...exampleNames).ended).toBe(0);
+      return readOutputs(inFolder(out));
     };
     const small = ['--split-bytes', '300', '--memory-bytes', '2000'];
     expect(await run('pieces', ...small)).toEqual(await run('whole'));

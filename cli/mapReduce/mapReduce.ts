@@ -1,32 +1,35 @@
 /** Dispatches the subcommands of `raftchart mapreduce`, loading each lazily. */
-import { ownWorkers } from '../../services/mapReduce/node/nodeWorkerCount.js';
+import { defaultWorkerCount } from '../../services/mapReduce/node/nodeWorkerCount.js';
 import type { MapReduceOrder } from './mapReduceOrders.js';
 
 /** Runs a subcommand to completion. Rejects with a `Refusal`. */
-export async function mapReduce(order: MapReduceOrder): Promise<void> {
-  switch (order.type) {
+export async function mapReduce(invocation: MapReduceOrder): Promise<void> {
+  switch (invocation.type) {
     case 'run':
-      return run(order);
+      return run(invocation);
     case 'worker':
-      return (await import('./mapReduceWorker.js')).mapReduceWorker(order.options);
+      return (await import('./mapReduceWorker.js')).mapReduceWorker(invocation.options);
     case 'serve':
-      return (await import('./mapReduceServe.js')).mapReduceServe(order.options);
+      return (await import('./mapReduceServe.js')).mapReduceServe(invocation.options);
     case 'status':
     case 'cancel':
-      return (await import('./mapReduceJobs.js')).mapReduceJobs(order);
+      return (await import('./mapReduceJobs.js')).mapReduceJobs(invocation);
     default:
-      return (await import('./mapReduceStream.js')).mapReduceStream(order.type, order.options);
+      return (await import('./mapReduceStream.js')).mapReduceStream(
+        invocation.type,
+        invocation.options,
+      );
   }
 }
 
 /** Starts the worker processes first, so that they boot while the coordinator's modules load. */
 async function run({ files, options }: Extract<MapReduceOrder, { type: 'run' }>): Promise<void> {
-  const { startAhead } = await import('../../services/mapReduce/node/nodeWorkerProcess.js');
-  const { cluster, workers = cluster === undefined ? ownWorkers() : 0 } = options;
-  const dismiss = startAhead(workers);
+  const { prestartWorkers } = await import('../../services/mapReduce/node/nodeWorkerProcess.js');
+  const { cluster, workers = cluster === undefined ? defaultWorkerCount() : 0 } = options;
+  const killUnusedWorkers = prestartWorkers(workers);
   try {
     await (await import('./mapReduceRun.js')).mapReduceRun(files, options);
   } finally {
-    dismiss();
+    killUnusedWorkers();
   }
 }

@@ -3,12 +3,12 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
-import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { mainPath, Workplace } from '../commandRun.fixture.js';
 
-const place = new Workplace();
-const inFolder = (name: string) => path.join(place.folder, name);
-const app = (name: string, ...map: string[]) =>
+const workplace = new Workplace();
+const inFolder = (name: string) => path.join(workplace.folder, name);
+const writeApp = (name: string, ...map: string[]) =>
   writeFileSync(
     inFolder(name),
     [...map, 'export const reduce = (_, values) => [...values].length;'].join('\n'),
@@ -18,12 +18,12 @@ const forEach = 'text.match(/\\w+/gu).forEach(async (word) => emit(await lookUp(
 
 beforeAll(() => {
   writeFileSync(inFolder('words'), 'a b a\n');
-  app('forgets.js', lookUp, 'export function map(_, text, emit) {', `  ${forEach}`, '}');
-  app('never.js', 'export const map = () => new Promise(() => {});');
-  app('neverLoads.js', 'await new Promise(() => {});', 'export const map = () => [];');
-  app('broken.js', 'export const map = () => [];', 'export const = 1;');
-  app('imports.js', "import './broken.js';", 'export const map = () => [];');
-  app(
+  writeApp('forgets.js', lookUp, 'export function map(_, text, emit) {', `  ${forEach}`, '}');
+  writeApp('never.js', 'export const map = () => new Promise(() => {});');
+  writeApp('neverLoads.js', 'await new Promise(() => {});', 'export const map = () => [];');
+  writeApp('broken.js', 'export const map = () => [];', 'export const = 1;');
+  writeApp('imports.js', "import './broken.js';", 'export const map = () => [];');
+  writeApp(
     'prints.js',
     'export const map = (_, text) => {',
     '  console.log(text);',
@@ -31,33 +31,36 @@ beforeAll(() => {
     '};',
   );
   const pid = "writeFileSync('pid', `${process.pid}`)";
-  app(
+  writeApp(
     'endless.js',
     "import { writeFileSync } from 'node:fs';",
     `export const map = () => { ${pid}; for (;;); };`,
   );
 });
-afterAll(() => place.remove());
+afterAll(() => workplace.remove());
 
 /** Runs a subcommand with `input` on its standard input. */
-const filter = (words: string, input = 'a b a\\n') =>
-  place.runLine(`printf '${input}' | "${process.execPath}" "${mainPath}" mapreduce ${words}`, {});
+const filter = (args: string, input = 'a b a\\n') =>
+  workplace.runLine(
+    `printf '${input}' | "${process.execPath}" "${mainPath}" mapreduce ${args}`,
+    {},
+  );
 
 describe('a map that emits after it has returned', () => {
-  const said = /emitted a pair after it had returned.*forgets\.js:3:/u;
+  const expectedError = /emitted a pair after it had returned.*forgets\.js:3:/u;
 
   it('fails its job with the source location, and leaves nothing behind', async () => {
-    const words = ['--app', 'forgets.js', '--attempts', '2', '--out', 'forgotten'];
-    const run = place.run('mapreduce', 'run', ...words, 'words');
+    const args = ['--app', 'forgets.js', '--attempts', '2', '--out', 'forgotten'];
+    const run = workplace.run('mapreduce', 'run', ...args, 'words');
     expect(await run.ended).toBe(1);
-    expect(run.stderr).toMatch(said);
+    expect(run.stderr).toMatch(expectedError);
     expect(existsSync(inFolder('forgotten'))).toBe(false);
   });
 
   it('fails as a filter, with the source location in one line', async () => {
     const run = filter('map --app ./forgets.js');
     expect(await run.ended).toBe(1);
-    expect(run.stderr).toMatch(said);
+    expect(run.stderr).toMatch(expectedError);
     expect(run.stderr.trimEnd().split('\n')).toHaveLength(1);
     expect(run.stdout).toBe('');
   });
@@ -69,8 +72,8 @@ describe('an app', () => {
     ['map --app ./neverLoads.js', /a module awaits what never comes/u],
     ['run --out none --app ./broken.js words', /Unexpected token '=' \(.*broken\.js:2\)/u],
     ['run --out none --app ./imports.js words', /Unexpected token '=' \(.*broken\.js:2\)/u],
-  ])('that fails is reported in one line: %s', async (words, line) => {
-    const run = filter(words);
+  ])('that fails is reported in one line: %s', async (args, line) => {
+    const run = filter(args);
     expect(await run.ended).toBe(1);
     expect(run.stderr).toMatch(line);
     expect(run.stderr.trimEnd().split('\n')).toHaveLength(1);
@@ -79,9 +82,9 @@ describe('an app', () => {
   it('may be saved as UTF-16 with an upper-case extension', async () => {
     const program = 'export const map = () => [["k", 1]]; export const reduce = () => "ä";';
     writeFileSync(inFolder('APP.JS'), `\ufeff${program}`, 'utf16le');
-    const run = place.run('mapreduce', 'run', '--app', 'APP.JS', '--out', 'windows', 'words');
+    const run = workplace.run('mapreduce', 'run', '--app', 'APP.JS', '--out', 'windows', 'words');
     expect(`${run.stderr}${await run.ended}`).toBe('0');
-    expect(outputs(inFolder('windows'))).toEqual(['k ä']);
+    expect(readOutputs(inFolder('windows'))).toEqual(['k ä']);
   });
 
   it('may print without affecting the output of a filter', async () => {
@@ -91,7 +94,15 @@ describe('an app', () => {
   });
 
   it('whose map never returns is killed when the parent process dies', async () => {
-    const run = place.run('mapreduce', 'run', '--app', 'endless.js', '--out', 'endless', 'words');
+    const run = workplace.run(
+      'mapreduce',
+      'run',
+      '--app',
+      'endless.js',
+      '--out',
+      'endless',
+      'words',
+    );
     const pid = await eventually(() => {
       const text = readFileSync(inFolder('pid'), 'utf8');
       expect(text).toMatch(/^\d+$/u);
@@ -104,9 +115,17 @@ describe('an app', () => {
 
 describe('the separator of key and value', () => {
   it('is the one given by --separator', async () => {
-    const run = place.run('mapreduce', 'run', '--app', 'wordCount', '--separator', '\\t', 'words');
+    const run = workplace.run(
+      'mapreduce',
+      'run',
+      '--app',
+      'wordCount',
+      '--separator',
+      '\\t',
+      'words',
+    );
     expect(await run.ended).toBe(0);
-    expect(outputs(place.folder)).toEqual(['a\t2', 'b\t1']);
+    expect(readOutputs(workplace.folder)).toEqual(['a\t2', 'b\t1']);
     const reducing = filter(`reduce --app wordCount --separator ';'`, 'a\\t1,2\\n');
     await reducing.ended;
     expect(reducing.stdout).toBe('a;3\n');

@@ -7,10 +7,10 @@ import {
 import { tlsPathsOf, tokenIn } from '../cluster/protection.js';
 import { addressText } from '../optionValues.js';
 import { refuse } from '../refusal.js';
-import type { ClusterOptions } from './mapReduceOrders.js';
+import type { JobClusterOptions } from './mapReduceOrders.js';
 
 /** Converts the options to connection options. Throws a `Refusal` if the token is unreadable. */
-export function entranceOf(options: ClusterOptions): Entrance {
+export function connectionOptionsOf(options: JobClusterOptions): Entrance {
   return {
     servers: options.cluster.map(addressText),
     cluster: options.clusterName,
@@ -21,10 +21,10 @@ export function entranceOf(options: ClusterOptions): Entrance {
 }
 
 /** Creates a client that connects on its first request. Throws a `Refusal` for invalid options. */
-export function mapReduceClient(options: ClusterOptions): JobsConnection {
-  const entrance = entranceOf(options);
+export function mapReduceClient(options: JobClusterOptions): JobsConnection {
+  const connectionOptions = connectionOptionsOf(options);
   try {
-    return connectTo(entrance);
+    return connectTo(connectionOptions);
   } catch (error) {
     return refuse(error);
   }

@@ -7,29 +7,29 @@ import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
-import { outputs } from '../../services/mapReduce/outputs.fixture.js';
-import { sequential } from '../../services/mapReduce/sequential.fixture.js';
+import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
+import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
 import { type CommandRun, Workplace } from '../commandRun.fixture.js';
 
 const slow = fileURLToPath(
   new URL('../../services/mapReduce/awkward/slow.fixture.js', import.meta.url),
 );
-const place = new Workplace();
-const { folder } = place;
+const workplace = new Workplace();
+const { folder } = workplace;
 let servers = '';
 let addresses = '';
 const running = new Map<string, CommandRun>();
 
 /** Starts or restarts a server. */
-async function serve(id: string, ...words: string[]): Promise<void> {
-  const own = ['--id', id, '--servers', servers, '--data', path.join(folder, 'servers', id)];
-  const run = place.run('mapreduce', 'serve', ...own, ...words);
+async function serve(id: string, ...args: string[]): Promise<void> {
+  const serverArgs = ['--id', id, '--servers', servers, '--data', path.join(folder, 'servers', id)];
+  const run = workplace.run('mapreduce', 'serve', ...serverArgs, ...args);
   running.set(id, run);
   await run.printed(/up; Ctrl-C/u);
 }
 
-async function work(name: string): Promise<void> {
-  const run = place.run('mapreduce', 'worker', '--cluster', addresses);
+async function startWorker(name: string): Promise<void> {
+  const run = workplace.run('mapreduce', 'worker', '--cluster', addresses);
   running.set(name, run);
   await run.printed(/Ctrl-C stops/u);
 }
@@ -40,29 +40,29 @@ async function kill(name: string): Promise<void> {
   await run.ended;
 }
 
-function submit(out: string, ...words: string[]): CommandRun {
+function submit(out: string, ...args: string[]): CommandRun {
   const app = ['--app', slow, '--set', 'ms=400', '--task-timeout-ms', '2000'];
-  const where = ['--cluster', addresses, '--out', out];
-  return place.run('mapreduce', 'run', ...app, ...where, ...words, ...exampleNames);
+  const locationArgs = ['--cluster', addresses, '--out', out];
+  return workplace.run('mapreduce', 'run', ...app, ...locationArgs, ...args, ...exampleNames);
 }
 
 /** Waits until `mapreduce status` reports the job in the given state. */
-async function comesTo(name: string, state: string, also = /./u): Promise<void> {
+async function waitForState(name: string, state: string, pattern = /./u): Promise<void> {
   await eventually(async () => {
-    const status = place.run('mapreduce', 'status', name, '--cluster', addresses);
+    const status = workplace.run('mapreduce', 'status', name, '--cluster', addresses);
     expect(`${status.stderr}${await status.ended}`).toBe('0');
     expect(status.stdout).toContain(`${name}: ${state}`);
-    expect(status.stdout).toMatch(also);
+    expect(status.stdout).toMatch(pattern);
   });
 }
 
 /** Kills the most recently elected server and returns its id. */
 async function killLeader(): Promise<string> {
   const terms = ['s1', 's2', 's3'].map((id): [string, number] => {
-    const said = [...running.get(id)!.stdout.matchAll(/leads in term (\d+)/gu)];
-    return [id, Math.max(0, ...said.map(([, term]) => Number(term)))];
+    const matches = [...running.get(id)!.stdout.matchAll(/leads in term (\d+)/gu)];
+    return [id, Math.max(0, ...matches.map(([, term]) => Number(term)))];
   });
-  const [leader] = terms.reduce((one, other) => (other[1] > one[1] ? other : one));
+  const [leader] = terms.reduce((a, b) => (b[1] > a[1] ? b : a));
   await kill(leader);
   return leader;
 }
@@ -70,12 +70,12 @@ async function killLeader(): Promise<string> {
 beforeAll(async () => {
   writeExampleTexts(folder);
   const ports = await freePorts(3);
-  servers = ports.map((port, at) => `s${at + 1}=127.0.0.1:${port}`).join();
+  servers = ports.map((port, index) => `s${index + 1}=127.0.0.1:${port}`).join();
   addresses = ports.map((port) => `127.0.0.1:${port}`).join();
   await Promise.all(['s1', 's2', 's3'].map((id) => serve(id, '--found')));
-  await Promise.all(['w1', 'w2'].map(work));
+  await Promise.all(['w1', 'w2'].map(startWorker));
 });
-afterAll(() => place.remove());
+afterAll(() => workplace.remove());
 
 describe('a job on a cluster', () => {
   it('succeeds although each process is killed in turn, and then all at once', async () => {
@@ -89,52 +89,52 @@ describe('a job on a cluster', () => {
     }
     for (const name of ['w1', 'w2']) {
       await kill(name);
-      await work(name);
+      await startWorker(name);
     }
     expect(job.stdout).not.toContain('reducing:');
     const all = [...running.keys()];
     await Promise.all(all.map(kill));
     await Promise.all(['s1', 's2', 's3'].map((id) => serve(id)));
-    await Promise.all(['w1', 'w2'].map(work));
+    await Promise.all(['w1', 'w2'].map(startWorker));
     // The gate has kept at least one map task from finishing.
     writeFileSync(gate, '');
     expect(`${job.stderr}${await job.ended}`).toBe('0');
-    expect(outputs(out)).toEqual(await sequential(wordCount, folder, exampleNames));
+    expect(readOutputs(out)).toEqual(await runSequentially(wordCount, folder, exampleNames));
   });
 
   it('survives the loss of its leader while reducing and while publishing', async () => {
     const out = path.join(folder, 'leaderless');
     const gate = path.join(folder, 'reduceGate');
-    const words = ['--set', 'ms=0', '--set', `reduceGate=${gate}`, '--attempts', '1000000'];
-    const job = submit(out, ...words);
+    const args = ['--set', 'ms=0', '--set', `reduceGate=${gate}`, '--attempts', '1000000'];
+    const job = submit(out, ...args);
     const [, name = ''] = await job.printed(/job (\w+)/u);
-    await comesTo(name, 'reducing');
+    await waitForState(name, 'reducing');
     const first = await killLeader();
     // A foreign file blocks publishing, and is not overwritten.
     const foreign = path.join(out, 'mr-out-3');
     writeFileSync(foreign, '');
     writeFileSync(gate, '');
     await serve(first);
-    await comesTo(name, 'publishing');
+    await waitForState(name, 'publishing');
     await serve(await killLeader());
-    await comesTo(name, 'publishing');
-    expect(outputs(out)).toEqual([]);
+    await waitForState(name, 'publishing');
+    expect(readOutputs(out)).toEqual([]);
     rmSync(foreign);
     expect(`${job.stderr}${await job.ended}`).toBe('0');
-    expect(outputs(out)).toEqual(await sequential(wordCount, folder, exampleNames));
+    expect(readOutputs(out)).toEqual(await runSequentially(wordCount, folder, exampleNames));
   });
 
   it('leaves nothing behind when cancelled, and frees its workers', async () => {
     const out = path.join(folder, 'cancelled');
     const job = submit(out, '--set', 'ms=600000');
     const [, name = ''] = await job.printed(/job (\w+)/u);
-    await comesTo(name, 'mapping', /2 running/u);
+    await waitForState(name, 'mapping', /2 running/u);
     expect(readdirSync(out)).toEqual([`.mapreduce-${name}`]);
     // Detach the submitter, so that the cancel command has to clean up.
     job.signalGroup('SIGINT');
     expect(await job.ended).toBe(0);
-    const cancel = (which: string) =>
-      place.run('mapreduce', 'cancel', which, '--cluster', addresses);
+    const cancel = (jobName: string) =>
+      workplace.run('mapreduce', 'cancel', jobName, '--cluster', addresses);
     expect(await cancel(name).ended).toBe(0);
     expect(readdirSync(out)).toEqual([]);
     const next = submit(out, '--set', 'ms=0');
@@ -149,7 +149,7 @@ describe('a job on a cluster', () => {
     const out = path.join(folder, 'told');
     const job = submit(out, '--set', 'ms=600000');
     const [, name = ''] = await job.printed(/job (\w+)/u);
-    expect(await place.run('mapreduce', 'cancel', name, '--cluster', addresses).ended).toBe(0);
+    expect(await workplace.run('mapreduce', 'cancel', name, '--cluster', addresses).ended).toBe(0);
     expect(await job.ended).toBe(1);
     expect(job.stderr).toContain('was cancelled');
     expect(existsSync(out)).toBe(false);

@@ -19,14 +19,14 @@ import {
   workersValue,
 } from '../optionValues.js';
 import type {
-  ClusterOptions,
-  RunOptions,
-  ServeOptions,
+  JobClusterOptions,
+  MapReduceRunOptions,
+  MapReduceServeOptions,
+  MapReduceWorkerOptions,
   StreamOptions,
-  WorkerOptions,
 } from './mapReduceOrders.js';
 
-const memoryBytes = 64 * 1024 * 1024;
+const defaultMemoryBytes = 64 * 1024 * 1024;
 
 export function addMapReduce(raftchart: Command, actions: Actions): void {
   const mapReduce = raftchart
@@ -35,32 +35,36 @@ export function addMapReduce(raftchart: Command, actions: Actions): void {
   addRun(mapReduce, actions);
   addWorker(mapReduce, actions);
   addServe(mapReduce, actions);
-  cluster(mapReduce.command('status').description('show the jobs of a cluster, or one of them'))
+  addClusterOptions(
+    mapReduce.command('status').description('show the jobs of a cluster, or one of them'),
+  )
     .argument('[job]')
-    .action((job: string | undefined, options: ClusterOptions, command: Command) => {
+    .action((job: string | undefined, options: JobClusterOptions, command: Command) => {
       assertClientTls(options, command);
       return actions.mapreduce({ type: 'status', job, options });
     });
-  cluster(mapReduce.command('cancel').description('cancel a job and remove its output'))
+  addClusterOptions(mapReduce.command('cancel').description('cancel a job and remove its output'))
     .argument('<job>')
-    .action((job: string, options: ClusterOptions, command: Command) => {
+    .action((job: string, options: JobClusterOptions, command: Command) => {
       assertClientTls(options, command);
       return actions.mapreduce({ type: 'cancel', job, options });
     });
   for (const type of ['map', 'reduce'] as const) {
-    const what = type === 'map' ? 'lines in, pairs out' : 'sorted pairs in, lines out';
-    const filter = app(
-      mapReduce.command(type).description(`run an app as a filter for Hadoop Streaming: ${what}`),
+    const summary = type === 'map' ? 'lines in, pairs out' : 'sorted pairs in, lines out';
+    const filter = addAppOptions(
+      mapReduce
+        .command(type)
+        .description(`run an app as a filter for Hadoop Streaming: ${summary}`),
     );
-    (type === 'reduce' ? separator(filter) : encoding(filter)).action((options: StreamOptions) =>
-      actions.mapreduce({ type, options }),
+    (type === 'reduce' ? addSeparatorOption(filter) : addEncodingOption(filter)).action(
+      (options: StreamOptions) => actions.mapreduce({ type, options }),
     );
   }
 }
 
 function addRun(mapReduce: Command, actions: Actions): void {
-  const what = 'run a job; Ctrl-C cancels it, unless it is on a cluster (see cancel)';
-  const run = app(mapReduce.command('run').description(what))
+  const summary = 'run a job; Ctrl-C cancels it, unless it is on a cluster (see cancel)';
+  const run = addAppOptions(mapReduce.command('run').description(summary))
     .argument('<files...>', 'files or folders; - is standard input')
     .option('--reduce <number>', 'number of outputs', countValue, 10)
     .option('--workers <number>', 'worker processes; default: one for each processor', workersValue)
@@ -83,8 +87,8 @@ function addRun(mapReduce: Command, actions: Actions): void {
     )
     .option('--skip', 'skip input lines or splits on which the map fails')
     .option('--cluster <addresses>', 'run the job on this cluster', addressesValue);
-  memory(entrance(encoding(separator(run)))).action(
-    (files: string[], options: RunOptions, command: Command) => {
+  addMemoryOption(addConnectionOptions(addEncodingOption(addSeparatorOption(run)))).action(
+    (files: string[], options: MapReduceRunOptions, command: Command) => {
       assertClientTls(options, command);
       return actions.mapreduce({ type: 'run', files, options });
     },
@@ -93,9 +97,9 @@ function addRun(mapReduce: Command, actions: Actions): void {
 
 function addWorker(mapReduce: Command, actions: Actions): void {
   const worker = mapReduce.command('worker').description('run tasks for a cluster, until Ctrl-C');
-  memory(cluster(worker))
+  addMemoryOption(addClusterOptions(worker))
     .option('--workers <number>', 'number of worker processes', workersValue, 1)
-    .action((options: WorkerOptions, command: Command) => {
+    .action((options: MapReduceWorkerOptions, command: Command) => {
       assertClientTls(options, command);
       return actions.mapreduce({ type: 'worker', options });
     });
@@ -110,50 +114,50 @@ function addServe(mapReduce: Command, actions: Actions): void {
       addressValue,
     )
     .option('--found', 'bootstrap the server; for its first start only');
-  addServerProtection(serve).action((options: ServeOptions, command: Command) => {
+  addServerProtection(serve).action((options: MapReduceServeOptions, command: Command) => {
     assertNamed(options, command);
     assertWholeTls(options, command);
     return actions.mapreduce({ type: 'serve', options });
   });
 }
 
-function cluster(command: Command): Command {
-  return entrance(
+function addClusterOptions(command: Command): Command {
+  return addConnectionOptions(
     command.requiredOption('--cluster <addresses>', 'servers of the cluster', addressesValue),
   );
 }
 
-function entrance(command: Command): Command {
+function addConnectionOptions(command: Command): Command {
   const name = 'name of the cluster';
   return addClientProtection(command.option('--cluster-name <name>', name, serverIdValue, 'main'));
 }
 
-function memory(command: Command): Command {
+function addMemoryOption(command: Command): Command {
   const text = 'buffer size for pairs in each worker; the excess is spilled to disk';
-  return command.option('--memory-bytes <number>', text, countValue, memoryBytes);
+  return command.option('--memory-bytes <number>', text, countValue, defaultMemoryBytes);
 }
 
-function separator(command: Command): Command {
+function addSeparatorOption(command: Command): Command {
   const text = String.raw`text between a key and its value, such as \t; default: a space`;
   return command.option('--separator <text>', text, separatorValue);
 }
 
-function encoding(command: Command): Command {
+function addEncodingOption(command: Command): Command {
   const text = 'encoding of input without a byte-order mark, such as latin1; default: utf-8';
   return command.option('--encoding <name>', text, encodingValue);
 }
 
-function app(command: Command): Command {
+function addAppOptions(command: Command): Command {
   return command
     .requiredOption('--app <module>', 'path of the app module, or a built-in app such as wordCount')
     .option('--set <name=value>', 'parameter of the app; may be repeated', parameterValue, {});
 }
 
 /** Parses one `--set` option and adds it to the earlier ones. */
-function parameterValue(text: string, before: Parameters): Parameters {
+function parameterValue(text: string, previous: Parameters): Parameters {
   const [name = '', value] = text.split(/=(.*)/su);
   if (name === '' || value === undefined) {
     throw new InvalidArgumentError('Write a parameter as name=value.');
   }
-  return { ...before, [name]: value };
+  return { ...previous, [name]: value };
 }

@@ -6,30 +6,32 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
-import { outputs } from '../../services/mapReduce/outputs.fixture.js';
-import { sequential } from '../../services/mapReduce/sequential.fixture.js';
+import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
+import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
 import { Workplace } from '../commandRun.fixture.js';
 
 const slow = fileURLToPath(
   new URL('../../services/mapReduce/awkward/slow.fixture.js', import.meta.url),
 );
-const place = new Workplace();
-const { folder } = place;
+const workplace = new Workplace();
+const { folder } = workplace;
 const inFolder = (name: string) => path.join(folder, name);
-const run = (out: string, ...words: string[]) =>
-  place.run('mapreduce', 'run', '--workers=1', `--out=${out}`, ...words);
-const never = [`--app=${slow}`, '--set=ms=600000'];
+const run = (out: string, ...args: string[]) =>
+  workplace.run('mapreduce', 'run', '--workers=1', `--out=${out}`, ...args);
+const endlessArgs = [`--app=${slow}`, '--set=ms=600000'];
 
 beforeAll(() => writeExampleTexts(folder));
-afterAll(() => place.remove());
+afterAll(() => workplace.remove());
 
 describe('a folder for outputs', () => {
   it('admits one job at a time, and another after the first was killed', async () => {
-    const first = run('one', ...never, ...exampleNames);
+    const first = run('one', ...endlessArgs, ...exampleNames);
     await first.printed(/mapping/u);
     const second = run('one', '--app=wordCount', ...exampleNames);
     expect(await second.ended).toBe(1);
-    expect(second.stderr).toMatch(/^raftchart: .*mapreduce-.* belongs to process \d+ on [^\n]+\n$/u);
+    expect(second.stderr).toMatch(
+      /^raftchart: .*mapreduce-.* belongs to process \d+ on [^\n]+\n$/u,
+    );
     expect(readdirSync(inFolder('one'))).toHaveLength(1);
     first.signal('SIGKILL');
     // The run ends only after its workers, which share its output pipes.
@@ -39,7 +41,9 @@ describe('a folder for outputs', () => {
     expect(`${third.stderr}${await third.ended}`).toBe('0');
     expect(third.stdout).toMatch(/removed [^\n]*mapreduce-[^\n]* has exited\n/u);
     expect(readdirSync(inFolder('one')).filter((name) => name.startsWith('.'))).toEqual([]);
-    expect(outputs(inFolder('one'))).toEqual(await sequential(wordCount, folder, exampleNames));
+    expect(readOutputs(inFolder('one'))).toEqual(
+      await runSequentially(wordCount, folder, exampleNames),
+    );
   });
 });
 

@@ -1,21 +1,21 @@
 /** `raftchart mapreduce status` and `cancel`, for the jobs of a running cluster. */
 import { jobProgress, leftOut } from '../../services/mapReduce/job/jobProgress.js';
 import { boardAt, jobAt } from '../../services/mapReduce/mapReduceMachines.js';
-import { cancelJob, unknownJob } from '../../services/mapReduce/node/nodeCancelJob.js';
+import { cancelJob, unknownJobError } from '../../services/mapReduce/node/nodeCancelJob.js';
 import type { ActorConnection } from '../../services/replicated/changes/follow.js';
 import { refuse } from '../refusal.js';
 import { mapReduceClient } from './mapReduceClient.js';
 import type { MapReduceOrder } from './mapReduceOrders.js';
-import { leftOutLine, progressLines } from './mapReduceProgress.js';
+import { jobProgressLines, skippedLine } from './mapReduceProgress.js';
 
-type JobsOrder = Extract<MapReduceOrder, { type: 'status' | 'cancel' }>;
+type JobsInvocation = Extract<MapReduceOrder, { type: 'status' | 'cancel' }>;
 
 /** Runs the subcommand and prints the result. Rejects with a `Refusal`. */
-export async function mapReduceJobs(order: JobsOrder): Promise<void> {
-  const connection = mapReduceClient(order.options);
+export async function mapReduceJobs(invocation: JobsInvocation): Promise<void> {
+  const connection = mapReduceClient(invocation.options);
   try {
-    if (order.type === 'cancel') await cancel(connection, order.job);
-    else await show(connection, order.job);
+    if (invocation.type === 'cancel') await cancel(connection, invocation.job);
+    else await show(connection, invocation.job);
   } catch (error) {
     refuse(error);
   } finally {
@@ -28,11 +28,11 @@ async function show(connection: ActorConnection, job: string | undefined): Promi
   if (jobs.length === 0) console.log('no job is waiting or running');
   for (const name of jobs) {
     const snapshot = await jobAt(connection, name).read();
-    if (snapshot.context.plan === undefined) throw unknownJob(name);
+    if (snapshot.context.plan === undefined) throw unknownJobError(name);
     const progress = jobProgress(snapshot, Date.now());
     console.log(`${name}: ${progress.state}, ${snapshot.context.plan.app}`);
-    for (const line of progressLines(progress)) console.log(`  ${line}`);
-    for (const one of leftOut(snapshot.context)) console.log(`  ${leftOutLine(one)}`);
+    for (const line of jobProgressLines(progress)) console.log(`  ${line}`);
+    for (const skipped of leftOut(snapshot.context)) console.log(`  ${skippedLine(skipped)}`);
     if (progress.failure !== undefined) console.log(`  ${progress.failure}`);
   }
 }

@@ -12,12 +12,12 @@ import {
   labBytesEach,
   writeExampleTexts,
 } from '../../services/mapReduce/exampleText.fixture.js';
-import { outputs } from '../../services/mapReduce/outputs.fixture.js';
-import { sequential } from '../../services/mapReduce/sequential.fixture.js';
+import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
+import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
 import { Workplace } from '../commandRun.fixture.js';
 
-const awkward = fileURLToPath(new URL('../../services/mapReduce/awkward/', import.meta.url));
-const awkwardApp = (name: string) => path.join(awkward, `${name}.fixture.js`);
+const testAppsFolder = fileURLToPath(new URL('../../services/mapReduce/awkward/', import.meta.url));
+const testApp = (name: string) => path.join(testAppsFolder, `${name}.fixture.js`);
 const texts = new Workplace();
 const workplaces = [texts];
 const bytesEach = triesAll ? labBytesEach : 20_000;
@@ -26,7 +26,7 @@ afterAll(async () => {
   await Promise.all(workplaces.map((workplace) => workplace.remove()));
 });
 
-function newPlace(): Workplace {
+function newWorkplace(): Workplace {
   const workplace = new Workplace();
   workplaces.push(workplace);
   cpSync(texts.folder, workplace.folder, { recursive: true });
@@ -34,14 +34,14 @@ function newPlace(): Workplace {
 }
 
 /** Runs a job over the example texts and returns its output lines. */
-async function ran(place: Workplace, ...words: string[]): Promise<string[]> {
-  const { folder } = place;
-  const job = place.run('mapreduce', 'run', ...words, ...exampleNames);
+async function runJob(workplace: Workplace, ...args: string[]): Promise<string[]> {
+  const { folder } = workplace;
+  const job = workplace.run('mapreduce', 'run', ...args, ...exampleNames);
   const code = await job.ended;
   expect(`${job.stderr}${code}`).toBe('0');
   // The intermediate files are gone.
   expect(readdirSync(folder).filter((name) => name.startsWith('.'))).toEqual([]);
-  return outputs(folder);
+  return readOutputs(folder);
 }
 
 it.runIf(triesAll)('has as much input as the lab', () => {
@@ -54,51 +54,53 @@ describe.concurrent('a job', () => {
     ['wordCount', wordCount, '3'],
     ['indexer', indexer, '2'],
   ])('%s has the outputs of the sequential program', async (name, app, workers) => {
-    const place = newPlace();
-    const lines = await ran(place, '--app', name, '--workers', workers);
-    expect(lines).toEqual(await sequential(app, place.folder, exampleNames));
+    const workplace = newWorkplace();
+    const lines = await runJob(workplace, '--app', name, '--workers', workers);
+    expect(lines).toEqual(await runSequentially(app, workplace.folder, exampleNames));
     expect(lines.length).toBeGreaterThan(100);
   });
 
   it('maps on both of two workers at once', async () => {
-    const place = newPlace();
-    const lines = await ran(place, ...parallelism(place, 'map'));
+    const workplace = newWorkplace();
+    const lines = await runJob(workplace, ...parallelism(workplace, 'map'));
     expect(lines).toHaveLength(2);
     expect(lines.filter((line) => line.endsWith(' 2')).length).toBeGreaterThanOrEqual(1);
   });
 
   it('reduces on both of two workers at once', async () => {
-    const place = newPlace();
-    const lines = await ran(place, ...parallelism(place, 'reduce'));
+    const workplace = newWorkplace();
+    const lines = await runJob(workplace, ...parallelism(workplace, 'reduce'));
     expect(lines).toHaveLength(10);
     expect(lines.filter((line) => line.endsWith(' 2')).length).toBeGreaterThanOrEqual(2);
   });
 
   it('calls each map once if no task times out', async () => {
-    const place = newPlace();
-    const words = ['--app', awkwardApp('jobCount'), '--set', `folder=${place.folder}`];
-    const calm = '--task-timeout-ms=600000';
-    expect(await ran(place, ...words, calm, '--workers', '4')).toEqual(['a 8']);
+    const workplace = newWorkplace();
+    const args = ['--app', testApp('jobCount'), '--set', `folder=${workplace.folder}`];
+    const longTimeout = '--task-timeout-ms=600000';
+    expect(await runJob(workplace, ...args, longTimeout, '--workers', '4')).toEqual(['a 8']);
   });
 
   it('does not end before its last reduce', async () => {
-    const place = newPlace();
-    const lines = await ran(place, '--app', awkwardApp('earlyExit'), '--workers', '3');
+    const workplace = newWorkplace();
+    const lines = await runJob(workplace, '--app', testApp('earlyExit'), '--workers', '3');
     expect(lines).toEqual(exampleNames.map((name) => `${name} 1`).sort());
   });
 
   it('ends with the right outputs although its workers crash and sleep', async () => {
-    const place = newPlace();
-    const crash = awkwardApp('crash');
-    const lines = await ran(place, '--app', crash, '--workers', '4', '--attempts', '100');
-    const { default: make } = (await import(crash)) as {
+    const workplace = newWorkplace();
+    const crash = testApp('crash');
+    const lines = await runJob(workplace, '--app', crash, '--workers', '4', '--attempts', '100');
+    const { default: createApp } = (await import(crash)) as {
       default: (parameters: object) => MapReduceApp;
     };
-    expect(lines).toEqual(await sequential(make({ calm: 'yes' }), place.folder, exampleNames));
+    expect(lines).toEqual(
+      await runSequentially(createApp({ calm: 'yes' }), workplace.folder, exampleNames),
+    );
   });
 });
 
-function parallelism({ folder }: Workplace, of: string): string[] {
-  const parameters = ['--set', `of=${of}`, '--set', `folder=${folder}`];
-  return ['--app', awkwardApp('parallelism'), ...parameters, '--workers', '2'];
+function parallelism({ folder }: Workplace, phase: string): string[] {
+  const parameters = ['--set', `of=${phase}`, '--set', `folder=${folder}`];
+  return ['--app', testApp('parallelism'), ...parameters, '--workers', '2'];
 }

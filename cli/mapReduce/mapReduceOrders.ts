@@ -5,12 +5,12 @@ import type { InitOptions } from '../cluster/init.js';
 import type { ProtectionOptions } from '../cluster/protection.js';
 
 /** A running cluster's addresses and the client's credentials. */
-export interface ClusterOptions extends Omit<ProtectionOptions, 'tlsClientCa'> {
+export interface JobClusterOptions extends Omit<ProtectionOptions, 'tlsClientCa'> {
   readonly cluster: readonly Address[];
   readonly clusterName: string;
 }
 
-export interface RunOptions extends Omit<ClusterOptions, 'cluster'> {
+export interface MapReduceRunOptions extends Omit<JobClusterOptions, 'cluster'> {
   readonly cluster?: readonly Address[];
   readonly app: string;
   readonly set: Parameters;
@@ -28,12 +28,12 @@ export interface RunOptions extends Omit<ClusterOptions, 'cluster'> {
   readonly memoryBytes: number;
 }
 
-export interface WorkerOptions extends ClusterOptions {
+export interface MapReduceWorkerOptions extends JobClusterOptions {
   readonly workers: number;
   readonly memoryBytes: number;
 }
 
-export interface ServeOptions extends InitOptions, ProtectionOptions {
+export interface MapReduceServeOptions extends InitOptions, ProtectionOptions {
   readonly found?: boolean;
   /** The address to listen on, if it differs from this server's entry in `servers`. */
   readonly listen?: Address;
@@ -50,9 +50,17 @@ export interface StreamOptions {
 
 /** A subcommand with its arguments. */
 export type MapReduceOrder =
-  | { readonly type: 'run'; readonly files: readonly string[]; readonly options: RunOptions }
-  | { readonly type: 'worker'; readonly options: WorkerOptions }
-  | { readonly type: 'serve'; readonly options: ServeOptions }
-  | { readonly type: 'status'; readonly job: string | undefined; readonly options: ClusterOptions }
-  | { readonly type: 'cancel'; readonly job: string; readonly options: ClusterOptions }
+  | {
+      readonly type: 'run';
+      readonly files: readonly string[];
+      readonly options: MapReduceRunOptions;
+    }
+  | { readonly type: 'worker'; readonly options: MapReduceWorkerOptions }
+  | { readonly type: 'serve'; readonly options: MapReduceServeOptions }
+  | {
+      readonly type: 'status';
+      readonly job: string | undefined;
+      readonly options: JobClusterOptions;
+    }
+  | { readonly type: 'cancel'; readonly job: string; readonly options: JobClusterOptions }
   | { readonly type: 'map' | 'reduce'; readonly options: StreamOptions };

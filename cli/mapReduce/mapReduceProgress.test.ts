@@ -1,7 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { examplePlan } from '../../services/mapReduce/job/examplePlan.fixture.js';
 import type { JobProgress } from '../../services/mapReduce/job/jobProgress.js';
-import { noWorkerLine, progressDisplay, progressLines, summaryLines } from './mapReduceProgress.js';
+import {
+  jobProgressLines,
+  jobSummaryLines,
+  noWorkerLine,
+  progressDisplay,
+} from './mapReduceProgress.js';
 
 const halfway: JobProgress = {
   state: 'mapping',
@@ -19,7 +24,7 @@ const halfway: JobProgress = {
 
 describe('the progress of a job', () => {
   it('says how many tasks of each stage are waiting, running and done', () => {
-    expect(progressLines(halfway)).toEqual([
+    expect(jobProgressLines(halfway)).toEqual([
       'mapping  [############............] 6 done, 2 running, 4 waiting',
       'reducing [........................] 0 done, 0 running, 12 waiting',
       '6.0 MiB of 12.0 MiB mapped, 2.0 MiB/s, 3 s, about 9 s left, 1 reassigned',
@@ -28,13 +33,13 @@ describe('the progress of a job', () => {
 
   it('estimates no time before a task is done', () => {
     const stages = halfway.stages.map((stage) => ({ ...stage, done: 0 }));
-    expect(progressLines({ ...halfway, stages })[2]).toContain('time left unknown');
+    expect(jobProgressLines({ ...halfway, stages })[2]).toContain('time left unknown');
   });
 
   it('has sizes that fit small inputs', () => {
     const small = { ...halfway, mappedBytes: 0, inputBytes: 34_800 };
-    expect(progressLines(small)[2]).toMatch(/^0 bytes of 34\.0 KiB mapped, 0 bytes\/s, /u);
-    expect(summaryLines(small, examplePlan())[0]).toMatch(/^done: 34\.0 KiB in .*11\.3 KiB\/s/u);
+    expect(jobProgressLines(small)[2]).toMatch(/^0 bytes of 34\.0 KiB mapped, 0 bytes\/s, /u);
+    expect(jobSummaryLines(small, examplePlan())[0]).toMatch(/^done: 34\.0 KiB in .*11\.3 KiB\/s/u);
   });
 
   it('suggests starting workers if no task starts for a while', () => {
@@ -47,7 +52,7 @@ describe('the progress of a job', () => {
 
   it('ends with a summary', () => {
     const done = { ...halfway, state: 'done' as const, skipped: 2 };
-    expect(summaryLines(done, examplePlan({ reduceCount: 3 }))).toEqual([
+    expect(jobSummaryLines(done, examplePlan({ reduceCount: 3 }))).toEqual([
       'done: 12.0 MiB in 3.0 s (4.0 MiB/s); 6 tasks mapping, 0 tasks reducing; 1 reassigned',
       '2 parts of the input were skipped',
       'outputs: /out/mr-out-0 to mr-out-2',
@@ -85,7 +90,7 @@ describe('the progress of a job', () => {
     const display = progressDisplay(output);
     display.show({ ...halfway, state: 'done' });
     display.close();
-    display.say('the end');
+    display.print('the end');
     display.close();
     expect(text.split('\n').slice(-3)).toEqual([
       '6.0 MiB of 12.0 MiB mapped, 2.0 MiB/s, 3 s, 1 reassigned',

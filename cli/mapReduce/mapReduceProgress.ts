@@ -1,7 +1,7 @@
 /** The progress display of `mapreduce run`: redrawn on a terminal, otherwise one line per stage. */
 
 import { oneLine } from '../../actors/oneLine.js';
-import { type JobPlan, placeText } from '../../services/mapReduce/job/jobPlan.js';
+import { formatLocation, type JobPlan } from '../../services/mapReduce/job/jobPlan.js';
 import type {
   JobProgress,
   LeftOut,
@@ -15,7 +15,7 @@ const barLength = 24;
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 /** After this time without a started task, in ms, the display suggests starting workers. */
-const workerMs = 5_000;
+const noWorkerHintMs = 5_000;
 
 /** Formats a size with a suitable unit. */
 function sizeText(bytes: number): string {
@@ -31,12 +31,12 @@ function rateText(bytes: number, seconds: number): string {
 }
 
 /** Formats skipped input. The reason comes from user code, so it is reduced to one line. */
-export function leftOutLine({ name, from, to, reason }: LeftOut): string {
-  return `skipped: ${placeText({ name, from, to })}: ${oneLine(reason)}`;
+export function skippedLine({ name, from, to, reason }: LeftOut): string {
+  return `skipped: ${formatLocation({ name, from, to })}: ${oneLine(reason)}`;
 }
 
 /** Formats the progress as lines for a terminal. */
-export function progressLines(progress: JobProgress): string[] {
+export function jobProgressLines(progress: JobProgress): string[] {
   const { stages, reissues, mappedBytes, inputBytes, elapsedMs } = progress;
   const seconds = elapsedMs / 1_000;
   return [
@@ -52,8 +52,8 @@ export function progressLines(progress: JobProgress): string[] {
 }
 
 function stageLine({ stage, waiting, running, done }: StageProgress): string {
-  const all = waiting + running + done;
-  const length = all === 0 ? 0 : Math.floor((barLength * done) / all);
+  const total = waiting + running + done;
+  const length = total === 0 ? 0 : Math.floor((barLength * done) / total);
   const bar = `${'#'.repeat(length)}${'.'.repeat(barLength - length)}`;
   const counts = `${done} done, ${running} running, ${waiting} waiting`;
   return `${stage.padEnd(8)} [${bar}] ${counts}`;
@@ -63,13 +63,13 @@ function stageLine({ stage, waiting, running, done }: StageProgress): string {
 function timeLeft({ state, stages, elapsedMs }: JobProgress): string[] {
   if (state === 'done' || state === 'failed' || state === 'cancelled') return [];
   const done = stages.reduce((sum, stage) => sum + stage.done, 0);
-  const left = stages.reduce((sum, stage) => sum + stage.running + stage.waiting, 0);
+  const remaining = stages.reduce((sum, stage) => sum + stage.running + stage.waiting, 0);
   if (done === 0) return ['time left unknown'];
-  return [`about ${Math.ceil((elapsedMs * left) / done / 1_000)} s left`];
+  return [`about ${Math.ceil((elapsedMs * remaining) / done / 1_000)} s left`];
 }
 
 /** Formats the summary of a completed job. */
-export function summaryLines(progress: JobProgress, plan: JobPlan): string[] {
+export function jobSummaryLines(progress: JobProgress, plan: JobPlan): string[] {
   const { stages, reissues, skipped, inputBytes, elapsedMs } = progress;
   const seconds = elapsedMs / 1_000;
   const counts = stages.map(({ stage, done }) => `${countText(done, 'task')} ${stage}`).join(', ');
@@ -87,8 +87,8 @@ export function noWorkerLine(
   { stages, elapsedMs }: JobProgress,
   addresses: string,
 ): string | undefined {
-  const isBegun = stages.some(({ running, done }) => running + done > 0);
-  if (isBegun || elapsedMs < workerMs) return undefined;
+  const hasStarted = stages.some(({ running, done }) => running + done > 0);
+  if (hasStarted || elapsedMs < noWorkerHintMs) return undefined;
   const remedy = `raftchart mapreduce worker --cluster ${addresses}`;
   return `no task has started yet: if there are no workers, start some with "${remedy}"`;
 }
@@ -97,7 +97,7 @@ export function noWorkerLine(
 export interface ProgressDisplay {
   show(progress: JobProgress): void;
   /** Prints a permanent line. */
-  say(line: string): void;
+  print(line: string): void;
   /** Stops redrawing. Later lines are printed below the display. Idempotent. */
   close(): void;
 }
@@ -118,7 +118,7 @@ class LiveProgress implements ProgressDisplay {
     this.#redrawn = new Redrawn(output, (width) =>
       this.#latest === undefined
         ? []
-        : progressLines(this.#latest).map((line) => line.slice(0, width)),
+        : jobProgressLines(this.#latest).map((line) => line.slice(0, width)),
     );
   }
 
@@ -127,7 +127,7 @@ class LiveProgress implements ProgressDisplay {
     this.#redrawn.changed();
   }
 
-  say(line: string): void {
+  print(line: string): void {
     if (this.#isClosed) this.#output.write(`${line}\n`);
     else this.#redrawn.say(line);
   }
@@ -152,10 +152,10 @@ class StageLines implements ProgressDisplay {
     const counts = stages.map(({ stage, waiting, running, done }) => {
       return `${stage} ${done} of ${waiting + running + done}`;
     });
-    this.say(`${state}: ${counts.join(', ')}`);
+    this.print(`${state}: ${counts.join(', ')}`);
   }
 
-  say(line: string): void {
+  print(line: string): void {
     this.#output.write(`${line}\n`);
   }
 

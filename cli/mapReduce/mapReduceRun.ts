@@ -19,47 +19,50 @@ import { WorkersFailed } from '../../services/mapReduce/node/nodeRunWorkers.js';
 import { addressText } from '../optionValues.js';
 import { refuse } from '../refusal.js';
 import { StopSignals } from '../terminal/stopSignals.js';
-import { entranceOf } from './mapReduceClient.js';
-import type { RunOptions } from './mapReduceOrders.js';
+import { connectionOptionsOf } from './mapReduceClient.js';
+import type { MapReduceRunOptions } from './mapReduceOrders.js';
 import {
-  leftOutLine,
+  jobSummaryLines,
   noWorkerLine,
   type ProgressDisplay,
   progressDisplay,
-  summaryLines,
+  skippedLine,
 } from './mapReduceProgress.js';
 
 /** Runs the job, and prints its progress and a summary. Rejects with a `Refusal`. */
-export async function mapReduceRun(files: readonly string[], options: RunOptions): Promise<void> {
+export async function mapReduceRun(
+  files: readonly string[],
+  options: MapReduceRunOptions,
+): Promise<void> {
   const display = progressDisplay(process.stdout);
   const stop = new StopSignals();
   try {
     const { signal } = stop;
-    const run = await startMapReduce({ ...jobOf(files, options, display), signal });
-    await watched(run, options, display, signal);
+    const run = await startMapReduce({ ...jobOptionsOf(files, options, display), signal });
+    await waitForJob(run, options, display, signal);
   } catch (error) {
     if (error === stop.signal.reason) refuse(new JobCancelled());
     display.close();
-    refuseKnown(error);
+    reportError(error);
   } finally {
     display.close();
     stop.forget();
   }
 }
 
-function jobOf(
+function jobOptionsOf(
   files: readonly string[],
-  options: RunOptions,
+  options: MapReduceRunOptions,
   display: ProgressDisplay,
 ): MapReduceOptions {
   const { cluster } = options;
-  let isTold = cluster === undefined;
+  let isHintDone = cluster === undefined;
   const onProgress = (progress: JobProgress): void => {
     display.show(progress);
-    if (isTold) return;
+    if (isHintDone) return;
     const line = noWorkerLine(progress, cluster!.map(addressText).join());
-    if (line !== undefined) display.say(line);
-    isTold = line !== undefined;
+    if (line !== undefined) display.print(line);
+    isHintDone = line !== undefined;
   };
   return {
     app: options.app,
@@ -74,53 +77,53 @@ function jobOf(
     isSkipping: options.skip,
     separator: options.separator,
     encoding: options.encoding,
-    cluster: cluster === undefined ? undefined : entranceOf({ ...options, cluster }),
+    cluster: cluster === undefined ? undefined : connectionOptionsOf({ ...options, cluster }),
     workers: options.workers,
     memoryBytes: options.memoryBytes,
     onProgress,
-    onCleared: (line) => display.say(line),
+    onCleared: (line) => display.print(line),
   };
 }
 
 /** Waits for the job. A stop signal cancels a local job, and detaches from one on a cluster. */
-async function watched(
+async function waitForJob(
   run: MapReduceRun,
-  { cluster }: RunOptions,
+  { cluster }: MapReduceRunOptions,
   display: ProgressDisplay,
   signal: AbortSignal,
 ): Promise<void> {
-  if (cluster !== undefined) display.say(`job ${run.job}; it continues if this process exits`);
-  let isLeft = false;
+  if (cluster !== undefined) display.print(`job ${run.job}; it continues if this process exits`);
+  let isDetached = false;
   const stop = (): void => {
-    isLeft = cluster !== undefined;
-    if (isLeft) void run.leave();
+    isDetached = cluster !== undefined;
+    if (isDetached) void run.leave();
     else run.cancel();
   };
   signal.addEventListener('abort', stop);
   if (signal.aborted) stop();
   try {
-    conclude(await run.ended, run, display);
+    printResult(await run.ended, run, display);
   } catch (error) {
-    if (!isLeft) throw error;
+    if (!isDetached) throw error;
   }
 }
 
 /** Prints the final progress, the skipped input and the summary. */
-function conclude(
+function printResult(
   { progress, skipped }: MapReduceResult,
   { plan }: MapReduceRun,
   display: ProgressDisplay,
 ): void {
   display.show(progress);
   display.close();
-  for (const one of skipped) display.say(leftOutLine(one));
-  for (const line of summaryLines(progress, plan)) display.say(line);
+  for (const skippedInput of skipped) display.print(skippedLine(skippedInput));
+  for (const line of jobSummaryLines(progress, plan)) display.print(line);
 }
 
-const known = [AppRefused, JobRefused, JobFailed, JobCancelled, WorkersFailed, RaftError];
+const expectedErrors = [AppRefused, JobRefused, JobFailed, JobCancelled, WorkersFailed, RaftError];
 
 /** Turns expected errors into a one-line `Refusal`. Any other error is a bug and is rethrown. */
-function refuseKnown(error: unknown): never {
-  if (known.some((kind) => error instanceof kind)) refuse(error);
+function reportError(error: unknown): never {
+  if (expectedErrors.some((kind) => error instanceof kind)) refuse(error);
   throw error;
 }

@@ -14,10 +14,10 @@ import { tlsPathsOf, tokenIn } from '../cluster/protection.js';
 import { addressText } from '../optionValues.js';
 import { Refusal, refuse } from '../refusal.js';
 import { StopSignals } from '../terminal/stopSignals.js';
-import type { ServeOptions } from './mapReduceOrders.js';
+import type { MapReduceServeOptions } from './mapReduceOrders.js';
 
 /** Resolves when the server has stopped. Rejects with a {@link Refusal}. */
-export async function mapReduceServe(options: ServeOptions): Promise<void> {
+export async function mapReduceServe(options: MapReduceServeOptions): Promise<void> {
   const { id, cluster, servers, data } = options;
   const transport = transportOf(options);
   if (options.found === true) await found(options);
@@ -25,8 +25,8 @@ export async function mapReduceServe(options: ServeOptions): Promise<void> {
   const name = `server ${id} of cluster ${cluster}`;
   const store = directoryStore(data, (line) => console.error(`${name}: ${line}`));
   const stateMachine = mapReduceMachines;
-  const who = { id, cluster, servers };
-  const server = createServer<any, any, any, any>({ ...who, stateMachine, transport, store });
+  const identity = { id, cluster, servers };
+  const server = createServer<any, any, any, any>({ ...identity, stateMachine, transport, store });
   const { signal } = new StopSignals();
   transport.notices$.subscribe((notice) => {
     if (notice.type === 'refused') console.error(`${name}: ${notice.peer}: ${notice.reason}`);
@@ -47,7 +47,7 @@ export async function mapReduceServe(options: ServeOptions): Promise<void> {
 }
 
 /** The TLS files are read when the transport opens, which also reports their errors. */
-function transportOf(options: ServeOptions) {
+function transportOf(options: MapReduceServeOptions) {
   const { listen } = options;
   const token = tokenIn(options.clientTokenFile);
   const tls = tlsPathsOf(options);

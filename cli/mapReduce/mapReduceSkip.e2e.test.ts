@@ -3,30 +3,30 @@ import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { Workplace } from '../commandRun.fixture.js';
 
 const badLines = fileURLToPath(
   new URL('../../services/mapReduce/awkward/badLines.fixture.js', import.meta.url),
 );
 const thrown = `what a line (${badLines}:11:34)`;
-const place = new Workplace();
-const { folder } = place;
+const workplace = new Workplace();
+const { folder } = workplace;
 
 /** Lines of seven bytes each, some of which are replaced by bad ones. */
-const lines = Array.from({ length: 30 }, (_, number) => `line${10 + number}`);
+const lines = Array.from({ length: 30 }, (_, index) => `line${10 + index}`);
 const bad = { 4: 'throws', 12: 'exits ', 20: 'kills ' };
-const good = lines.filter((_, number) => !(number in bad));
+const good = lines.filter((_, index) => !(index in bad));
 
 beforeAll(() => {
-  const text = Object.entries(bad).reduce((all, [at, line]) => all.with(+at, line), lines);
+  const text = Object.entries(bad).reduce((all, [index, line]) => all.with(+index, line), lines);
   writeFileSync(path.join(folder, 'text'), text.map((line) => `${line}\n`).join(''));
 });
-afterAll(() => place.remove());
+afterAll(() => workplace.remove());
 
-function run(out: string, ...words: string[]) {
-  const calm = '--task-timeout-ms=600000';
-  return place.run('mapreduce', 'run', calm, '--app', badLines, '--out', out, ...words);
+function run(out: string, ...args: string[]) {
+  const longTimeout = '--task-timeout-ms=600000';
+  return workplace.run('mapreduce', 'run', longTimeout, '--app', badLines, '--out', out, ...args);
 }
 
 describe.concurrent('bad records', () => {
@@ -34,9 +34,9 @@ describe.concurrent('bad records', () => {
     // Three splits.
     const job = run('skipped', '--skip', '--workers', '2', '--split-bytes', '70', 'text');
     expect(`${await job.ended}${job.stderr}`).toBe('0');
-    expect(outputs(path.join(folder, 'skipped'))).toEqual(good.map((line) => `${line} 1`));
-    const said = job.stdout.split('\n').filter((line) => line.startsWith('skipped: '));
-    expect(said.sort()).toEqual([
+    expect(readOutputs(path.join(folder, 'skipped'))).toEqual(good.map((line) => `${line} 1`));
+    const skippedLines = job.stdout.split('\n').filter((line) => line.startsWith('skipped: '));
+    expect(skippedLines.sort()).toEqual([
       'skipped: bytes 140 to 147 of text: its worker ended with SIGKILL',
       `skipped: bytes 28 to 35 of text: ${thrown}`,
       'skipped: bytes 84 to 91 of text: its worker ended with exit code 3',
@@ -47,15 +47,17 @@ describe.concurrent('bad records', () => {
     ['throws', '0', `bytes 28 to 35 of text: ${thrown}`],
     ['ends its worker', '5', 'bytes 84 to 91 of text: its worker ended with exit code 3'],
     ['kills its worker', '13', 'bytes 140 to 147 of text: its worker ended with SIGKILL'],
-  ])('otherwise fail the job and are named: one that %s', async (_, first, place) => {
+  ])('otherwise fail the job and are named: one that %s', async (_, first, location) => {
     const name = `from${first}`;
-    const text = lines.map((line, at) => (at < Number(first) ? line : ((bad as any)[at] ?? line)));
+    const text = lines.map((line, index) =>
+      index < Number(first) ? line : ((bad as any)[index] ?? line),
+    );
     writeFileSync(path.join(folder, name), text.map((line) => `${line}\n`).join(''));
     const job = run(`failed${first}`, '--workers', '1', '--attempts', '2', name);
     expect(await job.ended).toBe(1);
-    const where = place.replace('text', name);
+    const expectedLocation = location.replace('text', name);
     expect(job.stderr).toBe(
-      `raftchart: the job failed: map task 0 failed 2 times; the last time at ${where}\n`,
+      `raftchart: the job failed: map task 0 failed 2 times; the last time at ${expectedLocation}\n`,
     );
     expect(existsSync(path.join(folder, `failed${first}`))).toBe(false);
   });

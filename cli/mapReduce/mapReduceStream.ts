@@ -5,7 +5,7 @@
 
 import { resolve } from 'node:path';
 import process from 'node:process';
-import { AppRefused, loadApp, shippedApps } from '../../services/mapReduce/node/nodeLoadApp.js';
+import { AppRefused, builtInApps, loadApp } from '../../services/mapReduce/node/nodeLoadApp.js';
 import { placed } from '../../services/mapReduce/node/nodeThrownPlace.js';
 import { pipeSource } from '../../services/mapReduce/tasks/nodePipe.js';
 import { readPairs } from '../../services/mapReduce/tasks/nodeReadRun.js';
@@ -14,7 +14,7 @@ import { refuse } from '../refusal.js';
 import type { StreamOptions } from './mapReduceOrders.js';
 
 /** The exit code that a shell reports for SIGPIPE. */
-const brokenPipe = 128 + 13;
+const brokenPipeExitCode = 128 + 13;
 
 /** Filters standard input to standard output. Rejects with a `Refusal`. */
 export async function mapReduceStream(
@@ -24,8 +24,8 @@ export async function mapReduceStream(
   const { stdout } = process;
   // Redirect the app's own output, which would otherwise mix with the result.
   Object.defineProperty(process, 'stdout', { value: process.stderr });
-  const isShipped = (shippedApps as readonly string[]).includes(name);
-  const app = await loadApp(isShipped ? name : resolve(name), set).catch((error: unknown) => {
+  const isBuiltIn = (builtInApps as readonly string[]).includes(name);
+  const app = await loadApp(isBuiltIn ? name : resolve(name), set).catch((error: unknown) => {
     if (error instanceof AppRefused) refuse(error);
     throw error;
   });
@@ -35,7 +35,7 @@ export async function mapReduceStream(
       : streamReduce(app, readPairs(pipeSource), stdout, separator);
   await done.catch((error: unknown) => {
     // The reader closed the pipe. Node ignores SIGPIPE, so imitate its exit code.
-    if ((error as NodeJS.ErrnoException).code === 'EPIPE') process.exit(brokenPipe);
+    if ((error as NodeJS.ErrnoException).code === 'EPIPE') process.exit(brokenPipeExitCode);
     // An app's exception is a user error, not a bug in this program.
     refuse(placed(error));
   });

@@ -7,12 +7,12 @@ import { authority } from '../../actors/transport/tcp/nodeTlsCertificates.fixtur
 import { eventually } from '../../properties/support/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
-import { outputs } from '../../services/mapReduce/outputs.fixture.js';
-import { sequential } from '../../services/mapReduce/sequential.fixture.js';
+import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
+import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
 import { Workplace } from '../commandRun.fixture.js';
 
-const place = new Workplace();
-const { folder } = place;
+const workplace = new Workplace();
+const { folder } = workplace;
 const [ours, theirs] = [authority('ours'), authority('theirs')];
 let address = '';
 
@@ -21,7 +21,7 @@ function write(name: string, text: string): void {
 }
 
 /** Writes a certificate and its key, and returns the options that refer to them. */
-function certified(name: string, { signer = ours, uris = [] as string[] } = {}): string[] {
+function certificateArgs(name: string, { signer = ours, uris = [] as string[] } = {}): string[] {
   const { cert, key } = signer.issue({ uris });
   write(`${name}.pem`, cert);
   write(`${name}.key`, key);
@@ -35,31 +35,49 @@ beforeAll(async () => {
   write('wrong', 'open barley\n');
   const [port] = await freePorts(1);
   address = `127.0.0.1:${port}`;
-  const own = ['--id=s1', `--servers=s1=${address}`, '--data=s1', '--found'];
-  const tls = certified('s1', { uris: ['raftchart://main/s1'] });
-  const server = place.run('mapreduce', 'serve', ...own, ...tls, '--client-token-file=token');
+  const serverArgs = ['--id=s1', `--servers=s1=${address}`, '--data=s1', '--found'];
+  const tls = certificateArgs('s1', { uris: ['raftchart://main/s1'] });
+  const server = workplace.run(
+    'mapreduce',
+    'serve',
+    ...serverArgs,
+    ...tls,
+    '--client-token-file=token',
+  );
   await server.printed(/leads in term/u);
 });
-afterAll(() => place.remove());
+afterAll(() => workplace.remove());
 
 describe('a cluster with TLS', () => {
   it('runs a job from a client with a certificate, on workers with the token', async () => {
     const token = ['--tls-ca=ca.pem', '--client-token-file=token'];
-    const worker = place.run('mapreduce', 'worker', `--cluster=${address}`, ...token);
+    const worker = workplace.run('mapreduce', 'worker', `--cluster=${address}`, ...token);
     await worker.printed(/Ctrl-C stops/u);
-    const words = ['--app=wordCount', '--reduce=2', '--out=out', `--cluster=${address}`];
-    const job = place.run('mapreduce', 'run', ...words, ...certified('client'), ...exampleNames);
+    const args = ['--app=wordCount', '--reduce=2', '--out=out', `--cluster=${address}`];
+    const job = workplace.run(
+      'mapreduce',
+      'run',
+      ...args,
+      ...certificateArgs('client'),
+      ...exampleNames,
+    );
     expect(`${job.stderr}${await job.ended}`).toBe('0');
     const out = path.join(folder, 'out');
-    expect(outputs(out)).toEqual(await sequential(wordCount, folder, exampleNames));
+    expect(readOutputs(out)).toEqual(await runSequentially(wordCount, folder, exampleNames));
     expect(readdirSync(out)).toHaveLength(2);
     worker.signal('SIGTERM');
     expect(`${worker.stderr}${await worker.ended}`).toBe('0');
   });
 
   it('runs a job on workers that the submitter starts', async () => {
-    const words = ['--app=wordCount', '--out=own', `--cluster=${address}`, '--workers=1'];
-    const job = place.run('mapreduce', 'run', ...words, ...certified('client2'), 'grimm.txt');
+    const args = ['--app=wordCount', '--out=own', `--cluster=${address}`, '--workers=1'];
+    const job = workplace.run(
+      'mapreduce',
+      'run',
+      ...args,
+      ...certificateArgs('client2'),
+      'grimm.txt',
+    );
     expect(`${job.stderr}${await job.ended}`).toBe('0');
     expect(readdirSync(path.join(folder, 'own'))).toHaveLength(10);
   });
@@ -69,26 +87,26 @@ describe('a cluster with TLS', () => {
     ['no TLS', () => [], /127\.0\.0\.1/u],
     [
       'a certificate from another authority',
-      () => certified('stranger', { signer: theirs }),
+      () => certificateArgs('stranger', { signer: theirs }),
       /certificate/u,
     ],
     [
       'the name of another cluster',
-      () => [...certified('lost'), '--cluster-name=north'],
+      () => [...certificateArgs('lost'), '--cluster-name=north'],
       /cluster/u,
     ],
     ['a missing token file', () => ['--client-token-file=none'], /token cannot be read/u],
     ['a certificate without its key', () => ['--tls-ca=ca.pem', '--tls-cert=s1.pem'], /--tls-key/u],
-  ])('rejects a client with %s, in one line', async (_, words, line) => {
-    const run = place.run('mapreduce', 'status', `--cluster=${address}`, ...words());
+  ])('rejects a client with %s, in one line', async (_, args, line) => {
+    const run = workplace.run('mapreduce', 'status', `--cluster=${address}`, ...args());
     expect([1, 2]).toContain(await run.ended);
     expect(run.stderr).toMatch(/^raftchart: [^\n]+\n$/u);
     expect(run.stderr).toMatch(line);
   });
 
   it.concurrent('has rejected workers report why they are waiting', async () => {
-    const wrong = ['--tls-ca=ca.pem', '--client-token-file=wrong'];
-    const worker = place.run('mapreduce', 'worker', `--cluster=${address}`, ...wrong);
+    const wrongTokenArgs = ['--tls-ca=ca.pem', '--client-token-file=wrong'];
+    const worker = workplace.run('mapreduce', 'worker', `--cluster=${address}`, ...wrongTokenArgs);
     await eventually(() => {
       expect(worker.stderr).toMatch(/^raftchart: [^\n]*token[^\n]*; retrying\n$/u);
     });

@@ -4,11 +4,11 @@ import path from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { outputs } from '../../services/mapReduce/outputs.fixture.js';
+import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { Workplace } from '../commandRun.fixture.js';
 
-const place = new Workplace();
-const inFolder = (name: string) => path.join(place.folder, name);
+const workplace = new Workplace();
+const inFolder = (name: string) => path.join(workplace.folder, name);
 const stripsTypes = Boolean((process.features as { typescript?: unknown }).typescript);
 
 /** A minimal stand-in for `--import tsx`. */
@@ -45,14 +45,14 @@ beforeAll(() => {
   );
   writeFileSync(inFolder('text'), 'a few words of a text\n');
 });
-afterAll(() => place.remove());
+afterAll(() => workplace.remove());
 
 /** Runs the job and returns its exit code and standard error. */
-async function ran(nodeOptions: string, out: string) {
+async function runJob(nodeOptions: string, out: string) {
   const before = process.env['NODE_OPTIONS'];
   process.env['NODE_OPTIONS'] = nodeOptions;
-  const words = ['--app', 'app/lengths.ts', '--workers', '1', '--reduce', '2', '--out', out];
-  const run = place.run('mapreduce', 'run', ...words, 'text');
+  const args = ['--app', 'app/lengths.ts', '--workers', '1', '--reduce', '2', '--out', out];
+  const run = workplace.run('mapreduce', 'run', ...args, 'text');
   if (before === undefined) delete process.env['NODE_OPTIONS'];
   else process.env['NODE_OPTIONS'] = before;
   return { code: await run.ended, stderr: run.stderr };
@@ -61,13 +61,13 @@ async function ran(nodeOptions: string, out: string) {
 describe('an app in TypeScript', () => {
   it('runs in the workers, with its imports', async () => {
     const imported = pathToFileURL(inFolder('app/loader.mjs')).href;
-    const { code, stderr } = await ran(stripsTypes ? '' : `--import ${imported}`, 'counts');
+    const { code, stderr } = await runJob(stripsTypes ? '' : `--import ${imported}`, 'counts');
     expect(`${stderr}${code}`).toBe('0');
-    expect(outputs(inFolder('counts'))).toEqual(['1 2', '2 1', '3 1', '4 1', '5 1']);
+    expect(readOutputs(inFolder('counts'))).toEqual(['1 2', '2 1', '3 1', '4 1', '5 1']);
   });
 
   it.skipIf(stripsTypes)('is rejected with a remedy if Node cannot run it', async () => {
-    const { code, stderr } = await ran('', 'none');
+    const { code, stderr } = await runJob('', 'none');
     expect(code).toBe(1);
     expect(stderr).toMatch(/does not run TypeScript \(.*lengths\.ts\): .*22\.18.*--import tsx/u);
     expect(stderr.trimEnd().split('\n')).toHaveLength(1);

@@ -7,15 +7,15 @@ import { runWorkersAt, WorkersFailed } from '../../services/mapReduce/node/nodeR
 import { refuse } from '../refusal.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { mapReduceClient } from './mapReduceClient.js';
-import type { WorkerOptions } from './mapReduceOrders.js';
+import type { MapReduceWorkerOptions } from './mapReduceOrders.js';
 
 /** Resolves after a stop signal. Rejects with a `Refusal`. */
-export async function mapReduceWorker(options: WorkerOptions): Promise<void> {
+export async function mapReduceWorker(options: MapReduceWorkerOptions): Promise<void> {
   const connection = mapReduceClient(options);
   const stop = new StopSignals();
   const { signal } = stop;
   console.log(`${options.workers} workers; Ctrl-C stops them`);
-  void sayUnreached(connection, signal);
+  void warnIfUnreachable(connection, signal);
   const onLost = (reason: string) => console.error(`replacing a worker: ${oneLine(reason)}`);
   const { workers, memoryBytes } = options;
   try {
@@ -30,7 +30,7 @@ export async function mapReduceWorker(options: WorkerOptions): Promise<void> {
 }
 
 /** Warns if the cluster is unreachable, because the workers would otherwise wait silently. */
-async function sayUnreached(connection: JobsConnection, signal: AbortSignal): Promise<void> {
+async function warnIfUnreachable(connection: JobsConnection, signal: AbortSignal): Promise<void> {
   await boardAt(connection)
     .read()
     .catch((error: unknown) => {

@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest';
-import { appFlaw, linesOf } from './app.js';
+import { linesOf, validateApp } from './app.js';
 
-const whole = { map: () => {}, reduce: () => 1 };
+const validApp = { map: () => {}, reduce: () => 1 };
 
 describe('an app', () => {
   it.each([
     [undefined, 'function named map'],
-    [{ ...whole, reduce: 1 }, 'function named reduce'],
-    [{ ...whole, combine: 1 }, 'combine is not a function'],
-    [{ ...whole, reads: 'words' }, "must be 'contents' or 'lines'"],
-  ])('%o is invalid', (candidate, flaw) => {
-    expect(appFlaw(candidate)).toContain(flaw);
+    [{ ...validApp, reduce: 1 }, 'function named reduce'],
+    [{ ...validApp, combine: 1 }, 'combine is not a function'],
+    [{ ...validApp, reads: 'words' }, "must be 'contents' or 'lines'"],
+  ])('%o is invalid', (candidate, message) => {
+    expect(validateApp(candidate)).toContain(message);
   });
 
-  it.each([whole, { ...whole, reads: 'contents' }, { ...whole, reads: 'lines' }])(
+  it.each([validApp, { ...validApp, reads: 'contents' }, { ...validApp, reads: 'lines' }])(
     '%o is valid',
     (candidate) => {
-      expect(appFlaw(candidate)).toBeUndefined();
+      expect(validateApp(candidate)).toBeUndefined();
     },
   );
 });

@@ -29,22 +29,22 @@ export type Pairs<V extends Json> =
 export type Output = string | number | undefined | Iterable<string | number>;
 
 /** The members of an app other than `map`. */
-interface AppParts<V extends Json> {
+interface AppBase<V extends Json> {
   /** Called once per key, with all its values. The values are streamed and can be read once. */
   reduce(key: string, values: Iterable<V>): Output | Promise<Output>;
   /** The combiner: merges two values of one key on the map side, to reduce intermediate data. */
-  combine?(one: V, other: V): V;
+  combine?(a: V, b: V): V;
   /** The partitioner: maps a key to an output from 0 to `parts - 1`. Default: a hash of the key. */
   partition?(key: string, parts: number): number;
   /** Orders the keys within an output, like a `sort` callback. Default: by UTF-16 code units. */
-  compare?(one: string, other: string): number;
+  compare?(a: string, b: string): number;
 }
 
 /** The return value of a map function. */
 export type MapAnswer<V extends Json> = Pairs<V> | void | Promise<Pairs<V> | void>;
 
 /** An app whose map function receives its input split as one string. */
-export interface ContentsApp<V extends Json = any> extends AppParts<V> {
+export interface ContentsApp<V extends Json = any> extends AppBase<V> {
   readonly reads?: 'contents' | undefined;
   /**
    * Called once per input split: a whole file, or a range of whole lines of a large file. Emits or
@@ -54,7 +54,7 @@ export interface ContentsApp<V extends Json = any> extends AppParts<V> {
 }
 
 /** An app whose map function streams lines, so that a split need not fit in memory. */
-export interface LinesApp<V extends Json = any> extends AppParts<V> {
+export interface LinesApp<V extends Json = any> extends AppBase<V> {
   readonly reads: 'lines';
   /**
    * Called once per input split, with its lines, without line terminators. The lines are read
@@ -73,7 +73,7 @@ export type Parameters = Readonly<Record<string, string>>;
 export type MakeApp<V extends Json = any> = (parameters: Parameters) => MapReduceApp<V>;
 
 /** Returns a one-line validation error, or undefined if the value is a valid app. */
-export function appFlaw(candidate: unknown): string | undefined {
+export function validateApp(candidate: unknown): string | undefined {
   const app = candidate as Partial<Record<keyof ContentsApp, unknown>> | null | undefined;
   for (const name of ['map', 'reduce'] as const) {
     if (typeof app?.[name] !== 'function') return `it does not export a function named ${name}`;
@@ -82,8 +82,8 @@ export function appFlaw(candidate: unknown): string | undefined {
     return "`reads` must be 'contents' or 'lines'";
   }
   for (const name of ['combine', 'partition', 'compare'] as const) {
-    const part = app?.[name];
-    if (part !== undefined && typeof part !== 'function') return `${name} is not a function`;
+    const member = app?.[name];
+    if (member !== undefined && typeof member !== 'function') return `${name} is not a function`;
   }
   return undefined;
 }

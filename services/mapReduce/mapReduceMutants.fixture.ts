@@ -1,20 +1,21 @@
 /** Job statecharts with one injected bug each, to check that the job invariants detect them. */
 import { assign } from 'xstate';
-import { givenBack } from './job/givenBack.js';
+import { failAttempt } from './job/givenBack.js';
 import { type Job, job } from './job/job.js';
 import type { JobContext } from './job/jobContext.js';
-import { completed, givenOut, takenBack } from './job/jobTasks.js';
+import { assignTask, completeAttempt, expireAttempts } from './job/jobTasks.js';
 
-type Given = { readonly context: JobContext; readonly event: any };
+type ActionArgs = { readonly context: JobContext; readonly event: any };
 
-const change = (action: (given: Given) => Partial<JobContext>) => assign(action as never) as never;
+const change = (action: (args: ActionArgs) => Partial<JobContext>) =>
+  assign(action as never) as never;
 
 function withActions(actions: Record<string, never>): Job {
   return job.provide({ actions: actions as never });
 }
 
 /** The per-stage context at the start of a stage. */
-const fresh = {
+const stageStart = {
   doneCount: 0,
   next: 0,
   again: [],
@@ -24,29 +25,29 @@ const fresh = {
 } as const;
 
 /** A job that handles failures in a context altered by `alter`. */
-function failing(other: (context: JobContext, event: any) => JobContext): Job {
+function withFailureContext(alter: (context: JobContext, event: any) => JobContext): Job {
   return withActions({
-    giveBack: change(({ context, event }) => givenBack(other(context, event), event)),
+    giveBack: change(({ context, event }) => failAttempt(alter(context, event), event)),
   });
 }
 
 /** The faulty jobs, by description of the bug. */
 export const mapReduceMutants: Readonly<Record<string, Job>> = {
   'a timed-out task is not reassigned': withActions({
-    takeBack: change(({ context }) => ({ ...takenBack(context), again: context.again })),
+    takeBack: change(({ context }) => ({ ...expireAttempts(context), again: context.again })),
   }),
   'a failed task is not reassigned': withActions({
     giveBack: change(({ context, event }) => ({
-      ...givenBack(context, event),
+      ...failAttempt(context, event),
       again: context.again,
     })),
   }),
   'a failed task counts as done': withActions({
-    giveBack: change(({ context, event }) => completed(context, event.token)),
+    giveBack: change(({ context, event }) => completeAttempt(context, event.token)),
   }),
   'an attempt survives its completed task and counts again': withActions({
     complete: change(({ context, event }) => ({
-      ...completed(context, event.token),
+      ...completeAttempt(context, event.token),
       attempts: context.attempts,
     })),
   }),
@@ -54,13 +55,16 @@ export const mapReduceMutants: Readonly<Record<string, Job>> = {
     complete: change(({ context, event }) => {
       const { task } = context.attempts.find(({ token }) => token === event.token)!;
       const next = (task + 1) % context.tasks.length;
-      return { ...completed(context, event.token), tasks: context.tasks.with(next, event.token) };
+      return {
+        ...completeAttempt(context, event.token),
+        tasks: context.tasks.with(next, event.token),
+      };
     }),
   }),
   'tokens are reused': withActions({
     giveOut: change(({ context, event }) => {
-      const after = { ...context, ...givenOut(context, event.worker) };
-      return { ...after, lastToken: after.lastToken % 2 };
+      const updated = { ...context, ...assignTask(context, event.worker) };
+      return { ...updated, lastToken: updated.lastToken % 2 };
     }),
   }),
   'reduces begin before the last map is done': job.provide({
@@ -68,20 +72,20 @@ export const mapReduceMutants: Readonly<Record<string, Job>> = {
   }),
   'the map outputs are published': withActions({
     beginPublishing: change(({ context }) => ({
-      ...fresh,
+      ...stageStart,
       tasks: [0],
       reduces: context.maps.slice(0, context.tasks.length),
     })),
   }),
   'a reduce reads the wrong map attempts': withActions({
     beginReducing: change(({ context }) => ({
-      ...fresh,
+      ...stageStart,
       maps: context.tasks.map((_, task) => task + 1),
       tasks: Array.from({ length: context.plan!.reduceCount }, () => 0),
     })),
   }),
-  'a record is skipped after one failure': failing((context, { token, record }) => {
-    const attempt = context.attempts.find((one) => one.token === token);
+  'a record is skipped after one failure': withFailureContext((context, { token, record }) => {
+    const attempt = context.attempts.find((candidate) => candidate.token === token);
     if (record === undefined || attempt === undefined) return context;
     const suspect = { task: attempt.task, from: record.from, to: record.to };
     return { ...context, suspects: [...context.suspects, suspect] };
@@ -89,16 +93,19 @@ export const mapReduceMutants: Readonly<Record<string, Job>> = {
   'the record after the bad one is skipped': withActions({
     giveBack: change(({ context, event }) => {
       const { from, to } = event.record;
-      return givenBack(context, { ...event, record: { from: to, to: 2 * to - from } });
+      return failAttempt(context, { ...event, record: { from: to, to: 2 * to - from } });
     }),
   }),
   'a reassigned task forgets its skipped records': withActions({
     giveOut: change(({ context, event }) => {
-      const after = { ...context, ...givenOut(context, event.worker) };
-      return { ...after, attempts: after.attempts.map((one) => ({ ...one, leftOut: 0 })) };
+      const updated = { ...context, ...assignTask(context, event.worker) };
+      return {
+        ...updated,
+        attempts: updated.attempts.map((candidate) => ({ ...candidate, leftOut: 0 })),
+      };
     }),
   }),
-  'records are skipped although skipping is off': failing((context) => ({
+  'records are skipped although skipping is off': withFailureContext((context) => ({
     ...context,
     plan: { ...context.plan!, isSkipping: true },
   })),

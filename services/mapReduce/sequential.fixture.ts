@@ -4,7 +4,7 @@ import path from 'node:path';
 import { type Json, linesOf, type MapReduceApp } from './app.js';
 
 /** Returns the lines of all outputs, sorted. */
-export async function sequential(
+export async function runSequentially(
   app: MapReduceApp,
   folder: string,
   names: readonly string[],
@@ -21,9 +21,9 @@ export async function sequential(
       app.reads === 'lines'
         ? app.map(name, linesOf(contents), emit)
         : app.map(name, contents, emit);
-    const answer = await pending;
-    if (answer !== undefined) {
-      for await (const [key, value] of answer) emit(key, value as Json);
+    const pairs = await pending;
+    if (pairs !== undefined) {
+      for await (const [key, value] of pairs) emit(key, value as Json);
     }
   }
   const lines: string[] = [];

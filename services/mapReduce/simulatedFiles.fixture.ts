@@ -4,15 +4,18 @@
  */
 import { type LinesApp, linesOf } from './app.js';
 import { type Assignment, RecordFailure } from './job/assignment.js';
-import { type ByteRange, placeText } from './job/jobPlan.js';
-import { RecordAtHand } from './tasks/currentRecord.js';
+import { type ByteRange, formatLocation } from './job/jobPlan.js';
+import { CurrentRecord } from './tasks/currentRecord.js';
 import { groupPairs, mergeRuns } from './tasks/mergeRuns.js';
 import { PairBuffer } from './tasks/pairBuffer.js';
 import { type KeyValues, keyOrder, outputLines } from './tasks/pairLine.js';
 
 const texts = ['a b\na c\na', 'b c\nd', 'a e', 'e\ne e\nf', 'g', 'a h\nh'];
 
-export const inputFiles = texts.map((text, number) => ({ name: `f${number}`, bytes: text.length }));
+export const inputFiles = texts.map((text, fileIndex) => ({
+  name: `f${fileIndex}`,
+  bytes: text.length,
+}));
 
 /** An input line that makes the map function fail. */
 export interface BadRecord {
@@ -49,18 +52,20 @@ function lineOf({ file, line }: BadRecord): Line {
 }
 
 /** The locations of the records that always fail. */
-export function fatalPlaces(bad: readonly BadRecord[]): string[] {
+export function fatalLocations(bad: readonly BadRecord[]): string[] {
   const fatal = bad.filter(({ kind }) => kind !== 'throwsOnce');
-  const places = fatal.map((one) => placeText({ name: `f${one.file}`, ...lineOf(one) }));
-  return [...new Set(places)].sort();
+  const locations = fatal.map((record) =>
+    formatLocation({ name: `f${record.file}`, ...lineOf(record) }),
+  );
+  return [...new Set(locations)].sort();
 }
 
 /** The expected output lines, computed sequentially without the given records. */
-export function oracle(without: readonly string[] = []): string[] {
+export function oracle(excluded: readonly string[] = []): string[] {
   const counts = new Map<string, number>();
   for (const file of texts.keys()) {
     for (const { text, from, to } of linesIn(file)) {
-      if (without.includes(placeText({ name: `f${file}`, from, to }))) continue;
+      if (excluded.includes(formatLocation({ name: `f${file}`, from, to }))) continue;
       for (const word of text.split(' ')) counts.set(word, (counts.get(word) ?? 0) + 1);
     }
   }
@@ -100,7 +105,7 @@ export class SimulatedFiles {
   mapping({ plan, task, token, leftOut, isCareful }: Assignment): void {
     const options = { app: countWords, parts: plan.reduceCount, bytesMax: 1e6, spill: () => {} };
     const buffer = new PairBuffer(options);
-    const record = new RecordAtHand();
+    const record = new CurrentRecord();
     try {
       void countWords.map(`f${task}`, this.#lines(task, leftOut, record), buffer.add);
     } catch (error) {
@@ -112,33 +117,35 @@ export class SimulatedFiles {
   }
 
   reducing({ task, token, maps }: Assignment): void {
-    const runs = maps.map((of, map) => there(this.#runs.get(`${map}-${task}.${of}`)));
+    const runs = maps.map((mapToken, map) =>
+      required(this.#runs.get(`${map}-${task}.${mapToken}`)),
+    );
     let text = '';
     for (const { key, values } of groupPairs(mergeRuns(runs, keyOrder(countWords)))) {
-      const answer = countWords.reduce(key, values as Iterable<number>) as number;
-      text += [...outputLines(key, answer)].join('');
+      const total = countWords.reduce(key, values as Iterable<number>) as number;
+      text += [...outputLines(key, total)].join('');
     }
     this.#outputs.set(`${task}.${token}`, text);
   }
 
   publishing({ reduces }: Assignment): void {
     reduces.forEach((token, task) => {
-      this.#published.set(task, there(this.#outputs.get(`${task}.${token}`)));
+      this.#published.set(task, required(this.#outputs.get(`${task}.${token}`)));
     });
   }
 
-  *#lines(file: number, leftOut: readonly ByteRange[], record: RecordAtHand): Generator<string> {
+  *#lines(file: number, leftOut: readonly ByteRange[], record: CurrentRecord): Generator<string> {
     for (const { text, from, to } of linesIn(file)) {
       if (leftOut.some((one) => one.from === from && one.to === to)) continue;
-      record.take(from, to);
-      this.#meet(file, { text, from, to });
+      record.set(from, to);
+      this.#failIfBad(file, { text, from, to });
       yield text;
     }
-    record.letGo();
+    record.clear();
   }
 
   /** Fails if the line is a bad record. */
-  #meet(file: number, line: Line): void {
+  #failIfBad(file: number, line: Line): void {
     for (const bad of this.#bad) {
       if (bad.file !== file || lineOf(bad).from !== line.from || this.#thrown.has(bad)) continue;
       if (bad.kind === 'ends') throw new ProcessEnded('the process has ended');
@@ -148,7 +155,7 @@ export class SimulatedFiles {
   }
 }
 
-function there<T>(found: T | undefined): T {
-  if (found === undefined) throw new Error('a file of a winning attempt is missing');
-  return found;
+function required<T>(file: T | undefined): T {
+  if (file === undefined) throw new Error('a file of a winning attempt is missing');
+  return file;
 }

@@ -9,10 +9,10 @@ import { board } from './job/board.js';
 import { examplePlan } from './job/examplePlan.fixture.js';
 import { type Job, job } from './job/job.js';
 import type { JobContext, JobEvent } from './job/jobContext.js';
-import { placeText } from './job/jobPlan.js';
+import { formatLocation } from './job/jobPlan.js';
 import {
   type BadRecord,
-  fatalPlaces,
+  fatalLocations,
   inputFiles,
   oracle,
   SimulatedFiles,
@@ -67,23 +67,25 @@ export function jobFlaw(
   { state, context, lines, changed }: SimulatedEnd,
   { bad = [], isSkipping = false }: Pick<JobSchedule, 'bad' | 'isSkipping'> = {},
 ): string | undefined {
-  const fatal = fatalPlaces(bad);
-  if (fatal.length > 0 && !isSkipping) return failureFlaw(state, context, lines, fatal);
+  const fatal = fatalLocations(bad);
+  if (fatal.length > 0 && !isSkipping) return checkFailedJob(state, context, lines, fatal);
   if (state !== 'done') return `the job is ${state}`;
   if (lines.join() !== oracle(fatal).join()) return `its outputs are ${lines.join()}`;
   const skipped = context.skipped.map(({ task, from, to }) =>
-    placeText({ name: inputFiles[task]!.name, from, to }),
+    formatLocation({ name: inputFiles[task]!.name, from, to }),
   );
   if (skipped.sort().join() !== fatal.join()) return `the skipped records are ${skipped.join()}`;
   if (changed.length > 0) return `a winning attempt changed: ${changed.join()}`;
   const { maps, reduces, tasks } = context;
   const counted = new Set([...maps, ...reduces, ...tasks]);
-  const wanted = inputFiles.length + reduceCount + 1;
-  return counted.size === wanted ? undefined : `${counted.size} attempts count, not ${wanted}`;
+  const expectedCount = inputFiles.length + reduceCount + 1;
+  return counted.size === expectedCount
+    ? undefined
+    : `${counted.size} attempts count, not ${expectedCount}`;
 }
 
 /** Only the file name is checked: the last attempt may have failed without naming a record. */
-function failureFlaw(
+function checkFailedJob(
   state: SimulatedEnd['state'],
   { failure, skipped }: JobContext,
   lines: readonly string[],
@@ -91,7 +93,7 @@ function failureFlaw(
 ): string | undefined {
   if (state !== 'failed') return `the job is ${state}`;
   if (lines.length > 0 || skipped.length > 0) return 'a failed job has outputs or skipped records';
-  const names = fatal.map((place) => place.replace(/.* of/u, ' of'));
+  const names = fatal.map((location) => location.replace(/.* of/u, ' of'));
   const isNamed = names.some((name) => failure?.includes(name));
   return isNamed ? undefined : `unexpected failure message: ${failure}`;
 }
@@ -106,62 +108,63 @@ export async function simulateJob(
   const done = { mapping: 0, reducing: 0, publishing: 0 };
   const workers: { program: Program; tokens: number[] }[] = [];
   let attempts = 0;
-  let begun = 0;
-  const begin = (place: number) => {
-    const worker = `w${place}-${begun++}`;
-    const one = { program: world.program(), tokens: [] as number[] };
-    workers[place] = one;
-    const { clock } = one.program;
+  let startedCount = 0;
+  const startWorker = (slot: number) => {
+    const worker = `w${slot}-${startedCount++}`;
+    const instance = { program: world.program(), tokens: [] as number[] };
+    workers[slot] = instance;
+    const { clock } = instance.program;
     const perform = async (assignment: Assignment) => {
       const ms = workMs[attempts++ % workMs.length]!;
       await new Promise<void>((resolve) => clock.schedule(ms, resolve));
       files.perform(assignment);
       done[assignment.stage]++;
-      one.tokens.push(assignment.token);
+      instance.tokens.push(assignment.token);
     };
-    const logic = one.program.logic<Job>('job');
+    const logic = instance.program.logic<Job>('job');
     void workOn({ job: logic, worker, perform, clock });
-    return one;
+    return instance;
   };
   const owner = world.program();
   const plan = examplePlan({ reduceCount, taskTimeoutMs, attemptsMax, isSkipping });
-  void insist(owner, { type: 'submit', plan: { ...plan, files: inputFiles } });
-  for (let place = 0; place < workerCount; place++) begin(place);
-  for (const mishap of mishaps) {
-    world.clock.schedule(mishap.at, () => {
-      const { program, tokens } = workers[mishap.worker % workerCount]!;
-      if (mishap.kind === 'stands') {
+  void sendUntilAcknowledged(owner, { type: 'submit', plan: { ...plan, files: inputFiles } });
+  for (let slot = 0; slot < workerCount; slot++) startWorker(slot);
+  for (const fault of mishaps) {
+    world.clock.schedule(fault.at, () => {
+      const { program, tokens } = workers[fault.worker % workerCount]!;
+      if (fault.kind === 'stands') {
         program.stand();
-        world.clock.schedule(world.nowMs + mishap.dur, () => program.goOn());
-      } else if (mishap.kind === 'dies') {
+        world.clock.schedule(world.nowMs + fault.dur, () => program.goOn());
+      } else if (fault.kind === 'dies') {
         program.die();
-        world.clock.schedule(world.nowMs + 100, () => begin(mishap.worker % workerCount));
+        world.clock.schedule(world.nowMs + 100, () => startWorker(fault.worker % workerCount));
       } else {
-        for (const token of tokens) tell(program, { type: 'report', token });
+        for (const token of tokens) sendOnce(program, { type: 'report', token });
       }
     });
   }
-  const seen = watch(owner, () => world.nowMs);
-  for (let at = 1_000; at <= untilMs && !seen.isOver(); at += 1_000) await world.runUntil(at);
-  const { value: state, context } = seen.latest();
-  const { changed, since } = seen;
+  const observed = watch(owner, () => world.nowMs);
+  for (let timeMs = 1_000; timeMs <= untilMs && !observed.isOver(); timeMs += 1_000)
+    await world.runUntil(timeMs);
+  const { value: state, context } = observed.latest();
+  const { changed, since } = observed;
   return { state, context, lines: files.published(), done, changed, since };
 }
 
 /** Sends an event once, without waiting for the result. */
-function tell(program: Program, event: JobEvent): void {
+function sendOnce(program: Program, event: JobEvent): void {
   const job = program.logic<Job>('job');
   job.execute(event).catch(() => {});
 }
 
 /** Sends an event, retrying until it is acknowledged. */
-async function insist(program: Program, event: JobEvent): Promise<void> {
+async function sendUntilAcknowledged(program: Program, event: JobEvent): Promise<void> {
   for (;;) {
-    const answer = await program
+    const result = await program
       .logic<Job>('job')
       .execute(event)
       .catch(() => undefined);
-    if (answer !== undefined) return;
+    if (result !== undefined) return;
   }
 }
 

@@ -8,11 +8,11 @@ import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
  */
 export function watchState<T extends AnyStateMachine>(
   logic: ReplicatedLogic<T>,
-  take: (snapshot: SnapshotFrom<T>) => void,
-  fail: (error: unknown) => void = () => {},
+  onSnapshot: (snapshot: SnapshotFrom<T>) => void,
+  onError: (error: unknown) => void = () => {},
 ): () => void {
   const actor = createActor(logic);
-  actor.subscribe({ next: (snapshot) => take(snapshot as SnapshotFrom<T>), error: fail });
+  actor.subscribe({ next: (snapshot) => onSnapshot(snapshot as SnapshotFrom<T>), error: onError });
   actor.start();
   return () => {
     actor.stop();

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type Cluster, createCluster } from '../../actors/cluster.js';
 import { examplePlan } from './job/examplePlan.fixture.js';
 import { jobAt, mapReduceMachines } from './mapReduceMachines.js';
-import { until, workOn } from './worker.js';
+import { waitForState, workOn } from './worker.js';
 
 let cluster: Cluster<any, any, any, any>;
 beforeEach(async () => {
@@ -21,7 +21,7 @@ it('truncates a failure reason that is too long for a command', async () => {
 
 it('does not wait once the signal has aborted', async () => {
   const signal = AbortSignal.abort();
-  await until(jobAt(cluster, 'one'), () => false, { signal, ms: 2 ** 31 - 1 });
+  await waitForState(jobAt(cluster, 'one'), () => false, { signal, ms: 2 ** 31 - 1 });
   expect(
     await workOn({ job: jobAt(cluster, 'one'), worker: 'w', perform, signal }),
   ).toBeUndefined();

@@ -8,11 +8,11 @@ import type { AnyStateMachine, SnapshotFrom } from 'xstate';
 import { RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
-import { type Assignment, type Perform, RecordFailure, reasonOf } from './job/assignment.js';
+import { type Assignment, errorMessageOf, type Perform, RecordFailure } from './job/assignment.js';
 import { reasonLengthMax } from './job/givenBack.js';
 import type { Job, JobSnapshot } from './job/job.js';
-import type { JobContext, JobEvent, Stage } from './job/jobContext.js';
-import { attemptOf, hasIdleTask, leftOutBy } from './job/jobTasks.js';
+import type { JobContext, JobEvent, JobStage } from './job/jobContext.js';
+import { attemptOf, hasAssignableTask, recordsSkippedBy } from './job/jobTasks.js';
 import { watchState } from './watchState.js';
 
 export interface WorkerOptions {
@@ -27,35 +27,35 @@ export interface WorkerOptions {
 }
 
 /** The retry delay after a failed request, and the poll interval of an idle worker, in ms. */
-const pauses = { againMs: 200, lookMs: 5_000 } as const;
+const delays = { retryMs: 200, pollMs: 5_000 } as const;
 
 /** Runs tasks until the job ends. Returns its final snapshot, or undefined if aborted. */
 export async function workOn(options: WorkerOptions): Promise<JobSnapshot | undefined> {
   for (;;) {
     const snapshot = await workOnce(options);
     if (snapshot === undefined || snapshot.status !== 'active') return snapshot;
-    if (!hasIdleTask(snapshot.context)) await idle(options);
+    if (!hasAssignableTask(snapshot.context)) await waitForTask(options);
   }
 }
 
 /** Runs one task, if any is available. Returns the job's snapshot, or undefined if aborted. */
 export async function workOnce(options: WorkerOptions): Promise<JobSnapshot | undefined> {
   const { worker, perform } = options;
-  const snapshot = await tell(options, { type: 'ask', worker });
+  const snapshot = await sendWithRetry(options, { type: 'ask', worker });
   if (snapshot === undefined || snapshot.status !== 'active') return snapshot;
   const assignment = assignmentOf(snapshot, worker);
   if (assignment === undefined) return snapshot;
   const { token } = assignment;
   const event = await perform(assignment).then(
     (): JobEvent => ({ type: 'report', token }),
-    (error: unknown): JobEvent => failedWith(token, error),
+    (error: unknown): JobEvent => failureEvent(token, error),
   );
-  return tell(options, event);
+  return sendWithRetry(options, event);
 }
 
-function failedWith(token: number, error: unknown): JobEvent {
+function failureEvent(token: number, error: unknown): JobEvent {
   // Truncate before sending, because an oversized command would be rejected forever.
-  const reason = reasonOf(error).slice(0, reasonLengthMax);
+  const reason = errorMessageOf(error).slice(0, reasonLengthMax);
   const failed = { type: 'failed', token, reason } as const;
   return error instanceof RecordFailure ? { ...failed, record: error.record } : failed;
 }
@@ -69,31 +69,34 @@ export function assignmentOf(
   if (attempt === undefined) return undefined;
   const { task, token } = attempt;
   const { maps, reduces, failures } = context;
-  const leftOut = leftOutBy(context, attempt);
+  const leftOut = recordsSkippedBy(context, attempt);
   const isCareful = leftOut.length > 0 || (failures[task] ?? 0) > 0;
   const plan = context.plan!;
-  return { stage: value as Stage, task, token, plan, maps, reduces, leftOut, isCareful };
+  return { stage: value as JobStage, task, token, plan, maps, reduces, leftOut, isCareful };
 }
 
 /**
  * Sends an event, retrying until it is acknowledged or the job has ended. Returns the job's
  * snapshot, or undefined if aborted.
  */
-async function tell(options: WorkerOptions, event: JobEvent): Promise<JobSnapshot | undefined> {
+async function sendWithRetry(
+  options: WorkerOptions,
+  event: JobEvent,
+): Promise<JobSnapshot | undefined> {
   const { job, signal } = options;
-  const isOver = (): boolean => signal?.aborted === true;
-  while (!isOver()) {
+  const isAborted = (): boolean => signal?.aborted === true;
+  while (!isAborted()) {
     try {
       return (await job.execute(event, { signal })).snapshot;
     } catch (error) {
-      if (isOver()) break;
+      if (isAborted()) break;
       if (!(error instanceof RaftError)) throw error;
       if (error.code === 'RAFT_STOPPED' || error.code === 'RAFT_VERSION') throw error;
     }
     // The job may have ended, in which case it accepts no events.
-    const now = await job.read({ signal }).catch(() => undefined);
-    if (now !== undefined && now.status !== 'active') return now;
-    await pause(options, pauses.againMs);
+    const current = await job.read({ signal }).catch(() => undefined);
+    if (current !== undefined && current.status !== 'active') return current;
+    await pause(options, delays.retryMs);
   }
   return undefined;
 }
@@ -102,7 +105,7 @@ async function tell(options: WorkerOptions, event: JobEvent): Promise<JobSnapsho
 function pause(
   { clock = systemClock(), signal }: Pick<WorkerOptions, 'clock' | 'signal'>,
   ms: number,
-  begin: (end: () => void) => void = () => {},
+  subscribe: (end: () => void) => void = () => {},
 ): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) return resolve();
@@ -113,29 +116,30 @@ function pause(
     };
     const cancel = clock.schedule(ms, end);
     signal?.addEventListener('abort', end, { once: true });
-    begin(end);
+    subscribe(end);
   });
 }
 
 /** Waits up to `ms` for a job to have an available task, or to end. */
-export function idle(
+export function waitForTask(
   { job, ...options }: Pick<WorkerOptions, 'job' | 'clock' | 'signal'>,
-  ms: number = pauses.lookMs,
+  ms: number = delays.pollMs,
 ): Promise<void> {
-  const isOver = ({ status, context }: JobSnapshot) => status !== 'active' || hasIdleTask(context);
-  return until(job, isOver, { ...options, ms });
+  const shouldWake = ({ status, context }: JobSnapshot) =>
+    status !== 'active' || hasAssignableTask(context);
+  return waitForState(job, shouldWake, { ...options, ms });
 }
 
 /** Waits up to `ms` for a replicated actor's state to satisfy `predicate`. */
-export async function until<T extends AnyStateMachine>(
+export async function waitForState<T extends AnyStateMachine>(
   logic: ReplicatedLogic<T>,
-  isSo: (snapshot: SnapshotFrom<T>) => boolean,
+  predicate: (snapshot: SnapshotFrom<T>) => boolean,
   { ms, ...options }: Pick<WorkerOptions, 'clock' | 'signal'> & { readonly ms: number },
 ): Promise<void> {
   let stop = () => {};
   await pause(options, ms, (end) => {
     stop = watchState(logic, (snapshot) => {
-      if (isSo(snapshot)) end();
+      if (predicate(snapshot)) end();
     });
   });
   stop();

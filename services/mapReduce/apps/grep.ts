@@ -1,15 +1,16 @@
 /** Finds the lines that match the regular expression in the parameter `pattern`, by file. */
 import type { MakeApp } from '../app.js';
 
-export const grep: MakeApp<string> = ({ pattern, ...others }) => {
-  const [other] = Object.keys(others);
-  if (other !== undefined) throw new Error(`unknown parameter ${other}; expected pattern`);
+export const grep: MakeApp<string> = ({ pattern, ...unknownParameters }) => {
+  const [unknownName] = Object.keys(unknownParameters);
+  if (unknownName !== undefined)
+    throw new Error(`unknown parameter ${unknownName}; expected pattern`);
   if (pattern === undefined) throw new Error('grep needs a pattern: --set pattern=...');
-  const wanted = new RegExp(pattern, 'u');
+  const regex = new RegExp(pattern, 'u');
   return {
     reads: 'lines',
     map(name, lines, emit) {
-      for (const line of lines) if (wanted.test(line)) emit(name, line);
+      for (const line of lines) if (regex.test(line)) emit(name, line);
     },
     reduce: (_, lines) => lines,
   };

@@ -1,11 +1,11 @@
 /** For each word, lists the number and the names of the files that contain it. */
 import type { MapReduceApp } from '../app.js';
-import { wordsOf } from './words.js';
+import { findWords } from './words.js';
 
 export const indexer: MapReduceApp<string> = {
   map(name, contents, emit) {
     const words = new Set<string>();
-    for (const { word } of wordsOf(contents)) words.add(word);
+    for (const { word } of findWords(contents)) words.add(word);
     for (const word of words) emit(word, name);
   },
   reduce(_, values) {

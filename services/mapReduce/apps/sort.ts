@@ -5,20 +5,20 @@
 import type { MapReduceApp } from '../app.js';
 
 /** Only ASCII is spread over the partitions. All other lines go to the last one. */
-const characters = 128;
+const asciiCount = 128;
 
 export const sort: MapReduceApp<number> = {
   reads: 'lines',
   map(_, lines, emit) {
     for (const line of lines) emit(line, 1);
   },
-  combine: (one, other) => one + other,
+  combine: (a, b) => a + b,
   partition(line, parts) {
-    const first = line === '' ? 0 : Math.min(line.charCodeAt(0), characters - 1);
-    return Math.floor((first * parts) / characters);
+    const first = line === '' ? 0 : Math.min(line.charCodeAt(0), asciiCount - 1);
+    return Math.floor((first * parts) / asciiCount);
   },
   *reduce(_, values) {
-    for (const times of values) for (let at = 0; at < times; at++) yield '';
+    for (const times of values) for (let index = 0; index < times; index++) yield '';
   },
 };
 

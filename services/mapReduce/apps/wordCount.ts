@@ -12,7 +12,7 @@ export const wordCount: MapReduceApp<number> = {
     table.addAll(contents);
     table.forEach(emit);
   },
-  combine: (one, other) => one + other,
+  combine: (a, b) => a + b,
   reduce(_, values) {
     let sum = 0;
     for (const count of values) sum += count;

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { wordsOf } from './words.js';
+import { findWords } from './words.js';
 import { WordTable } from './wordTable.js';
 
-function counted(text: string): Record<string, number> {
+function countWords(text: string): Record<string, number> {
   const table = new WordTable();
   table.addAll(text);
   const counts: Record<string, number> = {};
@@ -19,36 +19,36 @@ describe('a table of words', () => {
     const unit = fc.constantFrom(...plain, ...marks, '𝐀', '𠀀', '😀', '\ud835', '\udc00');
     fc.assert(
       fc.property(fc.string({ unit, maxLength: 200 }), (text) => {
-        const wanted: Record<string, number> = {};
-        for (const { word } of wordsOf(text)) wanted[word] = (wanted[word] ?? 0) + 1;
-        expect(counted(text)).toEqual(wanted);
+        const expected: Record<string, number> = {};
+        for (const { word } of findWords(text)) expected[word] = (expected[word] ?? 0) + 1;
+        expect(countWords(text)).toEqual(expected);
       }),
       { seed: 1, numRuns: 300 },
     );
   });
 
-  it.each(['a', 'ж', 'क', '𝐀'])('continues a word of %j across a chunk boundary', (one) => {
+  it.each(['a', 'ж', 'क', '𝐀'])('continues a word of %j across a chunk boundary', (letter) => {
     for (const before of [16_382, 16_383, 16_384, 32_767]) {
       const spaces = ' '.repeat(before);
-      expect(counted(`${spaces}${one.repeat(3)} b ${one.repeat(3)}`)).toEqual({
-        [one.repeat(3)]: 2,
+      expect(countWords(`${spaces}${letter.repeat(3)} b ${letter.repeat(3)}`)).toEqual({
+        [letter.repeat(3)]: 2,
         b: 1,
       });
     }
-    const long = one.repeat(50_000);
-    expect(counted(`b ${long}`)).toEqual({ b: 1, [long]: 1 });
-    expect(counted(`${long} b ${long}`)).toEqual({ b: 1, [long]: 2 });
+    const long = letter.repeat(50_000);
+    expect(countWords(`b ${long}`)).toEqual({ b: 1, [long]: 1 });
+    expect(countWords(`${long} b ${long}`)).toEqual({ b: 1, [long]: 2 });
   });
 
   it('is empty after clear', () => {
     const table = new WordTable();
-    const told: [string, number][] = [];
+    const reported: [string, number][] = [];
     for (const text of ['a b a', 'b c']) {
       table.clear();
       table.addAll(text);
-      table.forEach((...one) => told.push(one));
+      table.forEach((...entry) => reported.push(entry));
     }
-    expect(told).toEqual([
+    expect(reported).toEqual([
       ['a', 2],
       ['b', 1],
       ['b', 1],
@@ -58,7 +58,7 @@ describe('a table of words', () => {
 
   it('distinguishes words with the same hash', () => {
     // 31 * 'A' + 'a' is 31 * 'B' + 'B'.
-    expect(counted('Aa BB Aa')).toEqual({ Aa: 2, BB: 1 });
+    expect(countWords('Aa BB Aa')).toEqual({ Aa: 2, BB: 1 });
   });
 
   it('grows with its words', () => {
@@ -66,6 +66,6 @@ describe('a table of words', () => {
       n.toString(26).replaceAll(/\d/gu, (digit) => 'qrstuvwxyz'[Number(digit)]!),
     );
     const distinct = new Set(words);
-    expect(Object.keys(counted([...words, ...words].join(' ')))).toHaveLength(distinct.size);
+    expect(Object.keys(countWords([...words, ...words].join(' ')))).toHaveLength(distinct.size);
   });
 });

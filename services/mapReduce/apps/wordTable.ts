@@ -2,41 +2,41 @@
  * A hash table that counts words without allocating a string per occurrence, which would dominate
  * the run time. It scans and stores UTF-8, so a lookup touches a few contiguous bytes.
  */
-import { wordsIn } from './words.js';
+import { splitRun } from './words.js';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /** The number of bytes scanned at a time. The buffer grows for longer words. */
-const partLength = 16 * 1024;
+const scanBytes = 16 * 1024;
 /** Terminates each stored word. */
 const lineEnd = 10;
 /** The layout of an entry: the word's hash, its offset in the word buffer, and its count. */
-const [hashAt, fromAt, countAt, factCount] = [0, 1, 2, 3];
+const [hashField, offsetField, countField, entryWidth] = [0, 1, 2, 3];
 
 /** Character classes. A letter starts a word; a mark or joiner can only continue one. */
-const [other, letter, joined] = [0, 1, 2];
+const [nonLetter, letter, joiner] = [0, 1, 2];
 /** The character classes of the code points below 0x3000. */
-let kinds: Uint8Array | undefined;
+let characterClasses: Uint8Array | undefined;
 
-function kindTable(): Uint8Array {
-  return Uint8Array.from({ length: 0x3000 }, (_, code) => kindOf(code));
+function buildClassTable(): Uint8Array {
+  return Uint8Array.from({ length: 0x3000 }, (_, code) => classOf(code));
 }
 
-function kindOf(code: number): number {
+function classOf(code: number): number {
   const character = String.fromCodePoint(code);
   if (/^\p{L}$/u.test(character)) return letter;
-  return /^[\p{M}\u200c\u200d]$/u.test(character) ? joined : other;
+  return /^[\p{M}\u200c\u200d]$/u.test(character) ? joiner : nonLetter;
 }
 
 export class WordTable {
   /** The scan buffer: an unfinished word from the previous chunk, followed by new text. */
-  #text = new Uint8Array(partLength);
+  #text = new Uint8Array(scanBytes);
   /** The bytes of all words, each followed by a newline. */
   #words = new Uint8Array(2 ** 16);
   #wordsLength = 0;
   /** The entries, indexed from 1. */
-  #facts = new Int32Array(factCount * 2 ** 12);
+  #entries = new Int32Array(entryWidth * 2 ** 12);
   #count = 0;
   /** Open addressing: an entry index, or 0 for a free slot. The load factor is at most 0.5. */
   #slots = new Int32Array(2 ** 12);
@@ -51,52 +51,52 @@ export class WordTable {
   /**
    * Reports words and their counts. A word may be reported more than once, and its counts add up.
    */
-  forEach(tell: (word: string, count: number) => void): void {
+  forEach(onWord: (word: string, count: number) => void): void {
     const runs = decoder.decode(this.#words.subarray(0, this.#wordsLength)).split('\n');
-    for (let place = 1; place <= this.#count; place++) {
-      const count = this.#facts[factCount * place + countAt]!;
-      for (const word of wordsIn(runs[place - 1]!)) tell(word, count);
+    for (let entryIndex = 1; entryIndex <= this.#count; entryIndex++) {
+      const count = this.#entries[entryWidth * entryIndex + countField]!;
+      for (const word of splitRun(runs[entryIndex - 1]!)) onWord(word, count);
     }
   }
 
   /** Counts each run of letters and their marks. */
   addAll(text: string): void {
-    kinds ??= kindTable();
-    let held = 0;
-    for (let at = 0; at < text.length; ) {
-      if (this.#text.length < 2 * held) this.#text = doubled(this.#text);
-      const room = this.#text.subarray(held);
+    characterClasses ??= buildClassTable();
+    let carriedBytes = 0;
+    for (let offset = 0; offset < text.length; ) {
+      if (this.#text.length < 2 * carriedBytes) this.#text = doubled(this.#text);
+      const freeSpace = this.#text.subarray(carriedBytes);
       // A surrogate cut off at the end needs three bytes, which do not fit, so it is not read yet.
-      const part = text.slice(at, at + room.length);
-      const { read, written } = encoder.encodeInto(part, room);
-      at += read;
-      held = this.#look(held + written, at === text.length);
+      const part = text.slice(offset, offset + freeSpace.length);
+      const { read, written } = encoder.encodeInto(part, freeSpace);
+      offset += read;
+      carriedBytes = this.#scan(carriedBytes + written, offset === text.length);
     }
   }
 
   /** Counts the buffered words. Moves an unfinished one to the front and returns its length. */
-  #look(length: number, isLast: boolean): number {
+  #scan(length: number, isLast: boolean): number {
     const text = this.#text;
-    const kindOfByte = kinds!;
-    let wide = other;
+    const classOfByte = characterClasses!;
+    let multiByteClass = nonLetter;
     let from = -1;
     let hash = 0;
-    for (let at = 0; at < length; at++) {
-      const byte = text[at]!;
-      let kind = kindOfByte[byte];
+    for (let offset = 0; offset < length; offset++) {
+      const byte = text[offset]!;
+      let characterClass = classOfByte[byte];
       if (byte >= 0x80) {
         // Continuation bytes have the class of their leading byte.
-        if (byte >= 0xc0) wide = wideKind(text, at);
-        kind = wide;
+        if (byte >= 0xc0) multiByteClass = classOfMultiByte(text, offset);
+        characterClass = multiByteClass;
       }
-      if (kind === letter || (kind === joined && from >= 0)) {
+      if (characterClass === letter || (characterClass === joiner && from >= 0)) {
         if (from < 0) {
-          from = at;
+          from = offset;
           hash = 0;
         }
         hash = (Math.imul(hash, 31) + byte) | 0;
       } else if (from >= 0) {
-        this.#add(from, at, hash);
+        this.#add(from, offset, hash);
         from = -1;
       }
     }
@@ -107,67 +107,76 @@ export class WordTable {
   }
 
   #add(from: number, to: number, hash: number): void {
-    const facts = this.#facts;
+    const entries = this.#entries;
     const slots = this.#slots;
-    const last = slots.length - 1;
-    let at = (hash ^ (hash >>> 15)) & last;
-    for (; slots[at] !== 0; at = (at + 1) & last) {
-      const fact = factCount * slots[at]!;
-      if (facts[fact + hashAt] !== hash || !this.#isAt(facts[fact + fromAt]!, from, to)) continue;
-      facts[fact + countAt]!++;
+    const mask = slots.length - 1;
+    let offset = (hash ^ (hash >>> 15)) & mask;
+    for (; slots[offset] !== 0; offset = (offset + 1) & mask) {
+      const entryOffset = entryWidth * slots[offset]!;
+      if (
+        entries[entryOffset + hashField] !== hash ||
+        !this.#matches(entries[entryOffset + offsetField]!, from, to)
+      )
+        continue;
+      entries[entryOffset + countField]!++;
       return;
     }
-    slots[at] = ++this.#count;
-    this.#begin(from, to, hash);
-    if (2 * this.#count > last) this.#grow();
+    slots[offset] = ++this.#count;
+    this.#insert(from, to, hash);
+    if (2 * this.#count > mask) this.#grow();
   }
 
   /** Whether the stored word at `begin` equals the scanned bytes from `from` to `to`. */
-  #isAt(begin: number, from: number, to: number): boolean {
+  #matches(begin: number, from: number, to: number): boolean {
     const text = this.#text;
     const words = this.#words;
-    let at = begin;
-    for (let next = from; next < to; next++) if (words[at++] !== text[next]) return false;
-    return words[at] === lineEnd;
+    let offset = begin;
+    for (let next = from; next < to; next++) if (words[offset++] !== text[next]) return false;
+    return words[offset] === lineEnd;
   }
 
-  #begin(from: number, to: number, hash: number): void {
+  #insert(from: number, to: number, hash: number): void {
     const begin = this.#wordsLength;
     const end = begin + to - from;
     while (this.#words.length <= end) this.#words = doubled(this.#words);
     this.#words.set(this.#text.subarray(from, to), begin);
     this.#words[end] = lineEnd;
     this.#wordsLength = end + 1;
-    const fact = factCount * this.#count;
-    if (this.#facts.length < fact + factCount) this.#facts = doubled(this.#facts);
-    this.#facts.set([hash, begin, 1], fact);
+    const entryOffset = entryWidth * this.#count;
+    if (this.#entries.length < entryOffset + entryWidth) this.#entries = doubled(this.#entries);
+    this.#entries.set([hash, begin, 1], entryOffset);
   }
 
   #grow(): void {
     this.#slots = new Int32Array(2 * this.#slots.length);
-    const last = this.#slots.length - 1;
-    for (let place = 1; place <= this.#count; place++) {
-      const hash = this.#facts[factCount * place + hashAt]!;
-      let at = (hash ^ (hash >>> 15)) & last;
-      while (this.#slots[at] !== 0) at = (at + 1) & last;
-      this.#slots[at] = place;
+    const mask = this.#slots.length - 1;
+    for (let entryIndex = 1; entryIndex <= this.#count; entryIndex++) {
+      const hash = this.#entries[entryWidth * entryIndex + hashField]!;
+      let offset = (hash ^ (hash >>> 15)) & mask;
+      while (this.#slots[offset] !== 0) offset = (offset + 1) & mask;
+      this.#slots[offset] = entryIndex;
     }
   }
 }
 
 /** The class of the multi-byte character that starts at `offset`. */
-function wideKind(text: Uint8Array, at: number): number {
-  const [first, second, third, fourth] = [text[at]!, text[at + 1]!, text[at + 2]!, text[at + 3]!];
+function classOfMultiByte(text: Uint8Array, offset: number): number {
+  const [first, second, third, fourth] = [
+    text[offset]!,
+    text[offset + 1]!,
+    text[offset + 2]!,
+    text[offset + 3]!,
+  ];
   const low = second & 0x3f;
-  if (first < 0xe0) return kinds![((first & 0x1f) << 6) | low]!;
+  if (first < 0xe0) return characterClasses![((first & 0x1f) << 6) | low]!;
   const code = ((first & 0x0f) << 12) | (low << 6) | (third & 0x3f);
-  const whole =
+  const codePoint =
     first < 0xf0 ? code : ((first & 0x07) << 18) | ((code & 0xfff) << 6) | (fourth & 0x3f);
-  return whole < kinds!.length ? kinds![whole]! : kindOf(whole);
+  return codePoint < characterClasses!.length ? characterClasses![codePoint]! : classOf(codePoint);
 }
 
 function doubled<T extends Uint8Array | Int32Array>(array: T): T {
-  const twice = new (array.constructor as new (length: number) => T)(2 * array.length);
-  twice.set(array);
-  return twice;
+  const larger = new (array.constructor as new (length: number) => T)(2 * array.length);
+  larger.set(array);
+  return larger;
 }

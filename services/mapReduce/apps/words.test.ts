@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { wordsOf } from './words.js';
+import { findWords } from './words.js';
 
-const wordsIn = (text: string) => [...wordsOf(text)].map(({ word }) => word);
+const wordsIn = (text: string) => [...findWords(text)].map(({ word }) => word);
 
 describe('the words of a text', () => {
   it.each([

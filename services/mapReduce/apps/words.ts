@@ -4,7 +4,7 @@
  */
 
 /** A letter followed by letters, combining marks, and zero-width joiners or non-joiners. */
-const runs = /\p{L}[\p{L}\p{M}\u200c\u200d]*/gu;
+const letterRuns = /\p{L}[\p{L}\p{M}\u200c\u200d]*/gu;
 
 const ascii = /^[a-z]*$/iu;
 const scripts = 'Han|Hiragana|Katakana|Thai|Lao|Khmer|Myanmar'.split('|');
@@ -14,7 +14,7 @@ const unspaced = new RegExp(`[${scripts.map((name) => `\\p{Script=${name}}`).joi
 let segmenter: Intl.Segmenter | undefined;
 
 /** Splits a run of letters into words. Most runs are a single word. */
-export function wordsIn(run: string): readonly string[] {
+export function splitRun(run: string): readonly string[] {
   if (ascii.test(run)) return [run];
   const composed = run.replace(/[\u200c\u200d]+$/u, '').normalize('NFC');
   if (!unspaced.test(composed)) return [composed];
@@ -24,8 +24,10 @@ export function wordsIn(run: string): readonly string[] {
 }
 
 /** Yields each word of a text, with the offset of the run that contains it. */
-export function* wordsOf(text: string): Generator<{ readonly word: string; readonly at: number }> {
-  for (const { 0: run, index: at } of text.matchAll(runs)) {
-    for (const word of wordsIn(run)) yield { word, at };
+export function* findWords(
+  text: string,
+): Generator<{ readonly word: string; readonly at: number }> {
+  for (const { 0: run, index: at } of text.matchAll(letterRuns)) {
+    for (const word of splitRun(run)) yield { word, at };
   }
 }

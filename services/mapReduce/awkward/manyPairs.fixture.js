@@ -8,13 +8,13 @@ const value = 'x'.repeat(1_000);
 
 export function map(_, contents, emit) {
   const count = 1_000 * Number(contents);
-  for (let at = 0; at < count; at++) emit(`k${at % 1_000}`, value);
+  for (let index = 0; index < count; index++) emit(`k${index % 1_000}`, value);
 }
 
 let length = 0;
 
 export function reduce(key, values) {
-  for (const one of values) length += one.length;
+  for (const text of values) length += text.length;
   return key === 'k999'
     ? [`length ${length}`, `megabytes ${process.resourceUsage().maxRSS / 1_000}`]
     : undefined;

@@ -9,13 +9,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 const startedMs = Math.round(performance.timeOrigin);
 
 /** Each running call marks itself with a file in `folder`. */
-async function countAtOnce(folder) {
-  const own = `${folder}/at-work-${process.pid}`;
-  writeFileSync(own, '');
+async function countConcurrentCalls(folder) {
+  const markerFile = `${folder}/at-work-${process.pid}`;
+  writeFileSync(markerFile, '');
   await pause(500);
   const count = readdirSync(folder).filter((name) => name.startsWith('at-work-')).length;
   await pause(500);
-  rmSync(own);
+  rmSync(markerFile);
   return count;
 }
 
@@ -23,10 +23,10 @@ export default function parallelism({ of, folder }) {
   return {
     async map() {
       if (of === 'reduce') return 'abcdefghij'.split('').map((key) => [key, 1]);
-      return [[`worker-${process.pid}-${startedMs}`, await countAtOnce(folder)]];
+      return [[`worker-${process.pid}-${startedMs}`, await countConcurrentCalls(folder)]];
     },
     async reduce(_, values) {
-      return of === 'reduce' ? countAtOnce(folder) : Math.max(...values);
+      return of === 'reduce' ? countConcurrentCalls(folder) : Math.max(...values);
     },
   };
 }

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 
-async function opened(gate) {
+async function waitForGate(gate) {
   while (gate !== undefined && !existsSync(gate)) await pause(50);
 }
 
@@ -13,11 +13,11 @@ export default function slow({ ms, gate, reduceGate }) {
   return {
     async map(name, contents, emit) {
       await pause(Number(ms));
-      if (name.startsWith('tom')) await opened(gate);
+      if (name.startsWith('tom')) await waitForGate(gate);
       for (const word of contents.match(/\p{L}+/gu) ?? []) emit(word, 1);
     },
     async reduce(_, values) {
-      await opened(reduceGate);
+      await waitForGate(reduceGate);
       return [...values].length;
     },
   };

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { inputFiles } from './nodeInputFiles.js';
+import { resolveInputFiles } from './nodeInputFiles.js';
 
 let folder = '';
 beforeEach(() => {
@@ -11,7 +11,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const splitBytes = 1_000;
-const written = (name: string, text: string | Uint8Array) => {
+const writeInput = (name: string, text: string | Uint8Array) => {
   const file = path.join(folder, name);
   mkdirSync(path.dirname(file), { recursive: true });
   writeFileSync(file, text);
@@ -20,39 +20,39 @@ const written = (name: string, text: string | Uint8Array) => {
 
 describe('the input of a job', () => {
   it('keeps a few files separate', async () => {
-    const names = [written('a', 'four'), written('b', '')];
-    expect(await inputFiles(names, { splitBytes })).toEqual([
+    const names = [writeInput('a', 'four'), writeInput('b', '')];
+    expect(await resolveInputFiles(names, { splitBytes })).toEqual([
       { name: names[0], bytes: 4 },
       { name: names[1], bytes: 0 },
     ]);
   });
 
   it('includes all non-hidden files of a folder', async () => {
-    const names = [written('a', ''), written('b/c', '')];
-    written('.hidden', '');
-    expect(await inputFiles([folder], { splitBytes })).toEqual(
+    const names = [writeInput('a', ''), writeInput('b/c', '')];
+    writeInput('.hidden', '');
+    expect(await resolveInputFiles([folder], { splitBytes })).toEqual(
       names.map((name) => ({ name, bytes: 0 })),
     );
     mkdirSync(path.join(folder, 'empty'));
-    const empty = inputFiles([path.join(folder, 'empty')], { splitBytes });
+    const empty = resolveInputFiles([path.join(folder, 'empty')], { splitBytes });
     await expect(empty).rejects.toThrow('has no files in it');
   });
 
   it('makes one task of a compressed or encoded file of any size', async () => {
-    const name = written('a', Buffer.from(`\ufeff${'x'.repeat(splitBytes)}`, 'utf16le'));
+    const name = writeInput('a', Buffer.from(`\ufeff${'x'.repeat(splitBytes)}`, 'utf16le'));
     const part = { name, bytes: 2 * splitBytes + 2, isEncoded: true };
-    const wanted = [{ name: `${name} (decoded)`, bytes: splitBytes, parts: [part] }];
-    expect(await inputFiles([name], { splitBytes })).toEqual(wanted);
+    const expected = [{ name: `${name} (decoded)`, bytes: splitBytes, parts: [part] }];
+    expect(await resolveInputFiles([name], { splitBytes })).toEqual(expected);
   });
 
   it('combines many small files into fewer tasks, each file exactly once', async () => {
-    const names = Array.from({ length: 320 }, (_, at) => written(`f${at}`, `${at}`));
-    names.push(written('large', 'x'.repeat(3 * splitBytes)));
-    const files = await inputFiles(names, { splitBytes });
+    const names = Array.from({ length: 320 }, (_, index) => writeInput(`f${index}`, `${index}`));
+    names.push(writeInput('large', 'x'.repeat(3 * splitBytes)));
+    const files = await resolveInputFiles(names, { splitBytes });
     expect(files.length).toBeLessThan(names.length);
     expect(files.at(-1)).toEqual({ name: names.at(-1), bytes: 3 * splitBytes });
-    const all = files.flatMap((file) => file.parts ?? [file]);
-    expect(all.map(({ name }) => name)).toEqual(names);
+    const parts = files.flatMap((file) => file.parts ?? [file]);
+    expect(parts.map(({ name }) => name)).toEqual(names);
     for (const { bytes } of files.slice(0, -1)) expect(bytes).toBeLessThanOrEqual(splitBytes);
   });
 });

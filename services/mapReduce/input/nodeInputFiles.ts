@@ -22,13 +22,13 @@ import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
 import type { InputFile, InputPart, JobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
-import { ownWorkers } from '../node/nodeWorkerCount.js';
-import { formOf, signBytes } from './nodePlainBytes.js';
+import { defaultWorkerCount } from '../node/nodeWorkerCount.js';
+import { detectFormat, magicBytes } from './nodePlainBytes.js';
 
 /** With more files than this, files share tasks, because the per-task overhead would dominate. */
-const ownTaskMax = 100;
+const uncombinedFilesMax = 100;
 /** Small files are combined into about this many tasks, or more with many processors. */
-const sharedTasksMin = 16;
+const combinedTasksMin = 16;
 /** The maximum total length of the file names, which are part of the replicated state. */
 const namesLengthMax = 400_000;
 
@@ -38,7 +38,7 @@ interface InputOptions extends Pick<JobPlan, 'splitBytes' | 'encoding'> {
 }
 
 /** Lists the input files. `-` is standard input. Throws {@link JobRefused} for unreadable input. */
-export async function inputFiles(
+export async function resolveInputFiles(
   names: readonly string[],
   { splitBytes, encoding, signal }: InputOptions,
 ): Promise<readonly InputFile[]> {
@@ -49,17 +49,22 @@ export async function inputFiles(
     const remedy = `but the limit is ${namesLengthMax}: concatenate the files, or run several jobs`;
     throw new JobRefused(`the names of the files have ${length} characters, ${remedy}`);
   }
-  const countMax = parts.length > ownTaskMax ? Math.ceil(parts.length / sharedTasks()) : 1;
-  return grouped(parts, countMax, splitBytes);
+  const countMax =
+    parts.length > uncombinedFilesMax ? Math.ceil(parts.length / combinedTaskCount()) : 1;
+  return combineSmallFiles(parts, countMax, splitBytes);
 }
 
 /** Several tasks per worker, so that faster workers can take more. */
-function sharedTasks(): number {
-  return Math.max(sharedTasksMin, 4 * ownWorkers());
+function combinedTaskCount(): number {
+  return Math.max(combinedTasksMin, 4 * defaultWorkerCount());
 }
 
 /** Packs consecutive small files into one input file each. Large files stay separate. */
-function grouped(parts: readonly InputPart[], countMax: number, splitBytes: number): InputFile[] {
+function combineSmallFiles(
+  parts: readonly InputPart[],
+  countMax: number,
+  splitBytes: number,
+): InputFile[] {
   const groups: InputPart[][] = [];
   let bytes = 0;
   for (const part of parts) {
@@ -81,11 +86,11 @@ function fileOfParts(parts: readonly InputPart[], splitBytes: number): InputFile
   if (others.length === 0 && first.isEncoded !== true) return first;
   const bytes = parts.reduce((sum, part) => sum + Math.max(1, part.bytes), 0);
   // Use a name that no file has, so that an older worker without `parts` support fails visibly.
-  const name = others.length === 0 ? `${first.name} (decoded)` : namesText(first, others.length);
+  const name = others.length === 0 ? `${first.name} (decoded)` : combinedName(first, others.length);
   return { name, bytes: Math.min(bytes, splitBytes), parts };
 }
 
-function namesText({ name }: InputPart, others: number): string {
+function combinedName({ name }: InputPart, others: number): string {
   return `${name} and ${others} more file${others === 1 ? '' : 's'}`;
 }
 
@@ -95,22 +100,22 @@ async function partsOf(
   encoding: string | undefined,
   signal: AbortSignal | undefined,
 ): Promise<InputPart[]> {
-  if (name === '-') return [partOf(name, await kept(name, process.stdin, signal), encoding)];
+  if (name === '-') return [partOf(name, await spoolToFile(name, process.stdin, signal), encoding)];
   const stats = statsOf(name);
   if (stats.isFile()) return [partOf(name, name, encoding)];
   if (stats.isFIFO()) {
-    return [partOf(name, await kept(name, createReadStream(name), signal), encoding)];
+    return [partOf(name, await spoolToFile(name, createReadStream(name), signal), encoding)];
   }
   if (!stats.isDirectory()) {
     throw new JobRefused(`the input ${name} is neither a file nor a folder`);
   }
-  const found = filesIn(name);
-  if (found.length === 0) throw new JobRefused(`the input ${name} has no files in it`);
-  return found.map((file) => partOf(file, file, encoding));
+  const files = filesIn(name);
+  if (files.length === 0) throw new JobRefused(`the input ${name} has no files in it`);
+  return files.map((file) => partOf(file, file, encoding));
 }
 
 function filesIn(folder: string): string[] {
-  const entries = attempt(folder, () => readdirSync(folder)).sort();
+  const entries = readOrReject(folder, () => readdirSync(folder)).sort();
   return entries.flatMap((entry) => {
     if (entry.startsWith('.')) return [];
     const name = path.join(folder, entry);
@@ -121,7 +126,7 @@ function filesIn(folder: string): string[] {
 }
 
 function statsOf(name: string): Stats {
-  return attempt(name, () => {
+  return readOrReject(name, () => {
     accessSync(name, constants.R_OK);
     return statSync(name);
   });
@@ -130,8 +135,9 @@ function statsOf(name: string): Stats {
 /** Describes a file, detecting compression and encoding from its first bytes. */
 function partOf(name: string, file: string, encoding: string | undefined): InputPart {
   const bytes = statsOf(file).size;
-  const isNamed = encoding !== undefined && !/^utf-?8$/iu.test(encoding);
-  const isEncoded = isNamed || attempt(name, () => formOf(firstBytes(file))) !== undefined;
+  const hasExplicitEncoding = encoding !== undefined && !/^utf-?8$/iu.test(encoding);
+  const isEncoded =
+    hasExplicitEncoding || readOrReject(name, () => detectFormat(firstBytes(file))) !== undefined;
   return {
     name,
     bytes,
@@ -143,7 +149,7 @@ function partOf(name: string, file: string, encoding: string | undefined): Input
 function firstBytes(file: string): Uint8Array {
   const descriptor = openSync(file, 'r');
   try {
-    const bytes = new Uint8Array(signBytes);
+    const bytes = new Uint8Array(magicBytes);
     return bytes.subarray(0, readSync(descriptor, bytes));
   } finally {
     closeSync(descriptor);
@@ -151,7 +157,7 @@ function firstBytes(file: string): Uint8Array {
 }
 
 /** Copies a stream to a temporary file, which is removed when this process exits. */
-async function kept(
+async function spoolToFile(
   name: string,
   input: NodeJS.ReadableStream,
   signal: AbortSignal | undefined,
@@ -163,19 +169,19 @@ async function kept(
     await pipeline(input, createWriteStream(file, { mode: 0o600 }), options);
   } catch (cause) {
     signal?.throwIfAborted();
-    throw unreadable(name, cause);
+    throw unreadableError(name, cause);
   }
   return file;
 }
 
-function attempt<T>(name: string, run: () => T): T {
+function readOrReject<T>(name: string, run: () => T): T {
   try {
     return run();
   } catch (cause) {
-    throw unreadable(name, cause);
+    throw unreadableError(name, cause);
   }
 }
 
-function unreadable(name: string, cause: unknown): JobRefused {
+function unreadableError(name: string, cause: unknown): JobRefused {
   return new JobRefused(`the input ${name} cannot be read: ${(cause as Error).message}`, { cause });
 }

@@ -1,14 +1,15 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { plainBytes } from './nodePlainBytes.js';
+import { toPlainUtf8 } from './nodePlainBytes.js';
 
 /** Feeds the bytes in chunks of the given size. */
-async function textOf(bytes: Uint8Array, pieceBytes: number, encoding?: string): Promise<string> {
-  async function* pieces() {
-    for (let at = 0; at < bytes.length; at += pieceBytes) yield bytes.subarray(at, at + pieceBytes);
+async function textOf(bytes: Uint8Array, chunkBytes: number, encoding?: string): Promise<string> {
+  async function* chunks() {
+    for (let offset = 0; offset < bytes.length; offset += chunkBytes)
+      yield bytes.subarray(offset, offset + chunkBytes);
   }
   const parts: Uint8Array[] = [];
-  for await (const part of plainBytes(pieces(), { name: 'f', encoding })) parts.push(part);
+  for await (const part of toPlainUtf8(chunks(), { name: 'f', encoding })) parts.push(part);
   return Buffer.concat(parts).toString();
 }
 
@@ -26,15 +27,17 @@ describe('input as bytes of UTF-8', () => {
     ['an explicit encoding', Buffer.from('ä b\n', 'latin1'), 'ä b\n', 'latin1'],
     ['a byte-order mark that overrides the explicit encoding', utf16, 'ä b\n', 'latin1'],
   ])('is read from %s', async (_, bytes, text, encoding) => {
-    for (const pieceBytes of [1, 3, 1_000]) {
-      expect(await textOf(bytes, pieceBytes, encoding)).toBe(text);
+    for (const chunkBytes of [1, 3, 1_000]) {
+      expect(await textOf(bytes, chunkBytes, encoding)).toBe(text);
     }
   });
 
   it('names the file in errors', async () => {
-    const packed = gzipSync('a b\n');
-    await expect(textOf(packed.subarray(0, -4), 1_000)).rejects.toThrow('f is not valid gzip');
+    const compressed = gzipSync('a b\n');
+    await expect(textOf(compressed.subarray(0, -4), 1_000)).rejects.toThrow('f is not valid gzip');
     await expect(textOf(Buffer.from([0xff]), 1_000, 'ascii')).resolves.toBe('ÿ');
-    await expect(textOf(Buffer.from([0x81]), 1_000, 'shift_jis')).rejects.toThrow('f is not valid shift');
+    await expect(textOf(Buffer.from([0x81]), 1_000, 'shift_jis')).rejects.toThrow(
+      'f is not valid shift',
+    );
   });
 });

@@ -10,10 +10,10 @@ import { type MarkedEncoding, markedEncoding } from '../../../actors/textEncodin
 type Bytes = AsyncIterable<Uint8Array>;
 
 /** The number of leading bytes needed to detect the format. */
-export const signBytes = 4;
+export const magicBytes = 4;
 
 /** The supported compression formats and their magic numbers. */
-const packings = [
+const compressions = [
   { name: 'gzip', sign: [0x1f, 0x8b], unpack: () => zlib.createGunzip() },
   { name: 'zstd', sign: [0x28, 0xb5, 0x2f, 0xfd], unpack: createZstd },
 ] as const;
@@ -26,46 +26,54 @@ function createZstd(): zlib.Gunzip {
 }
 
 /** Detects compression or a non-UTF-8 byte-order mark. Returns undefined for plain input. */
-export function formOf(first: Uint8Array): string | undefined {
-  const packing = packings.find(({ sign }) => sign.every((byte, at) => first[at] === byte));
-  return packing?.name ?? otherEncoding(first);
+export function detectFormat(first: Uint8Array): string | undefined {
+  const compression = compressions.find(({ sign }) =>
+    sign.every((byte, index) => first[index] === byte),
+  );
+  return compression?.name ?? nonUtf8Encoding(first);
 }
 
-function otherEncoding(first: Uint8Array): MarkedEncoding | undefined {
+function nonUtf8Encoding(first: Uint8Array): MarkedEncoding | undefined {
   const marked = markedEncoding(first);
   return marked === 'utf-8' ? undefined : marked;
 }
 
 /** Yields the input as UTF-8. Rejects, naming the input, if it is corrupt or wrongly encoded. */
-export async function* plainBytes(
+export async function* toPlainUtf8(
   input: Bytes,
   { name, encoding }: { readonly name: string; readonly encoding?: string | undefined },
 ): AsyncGenerator<Uint8Array> {
-  const { first, all } = await begun(input);
-  const packing = packings.find((one) => one.name === formOf(first));
-  if (packing !== undefined) {
-    const unpacked = pipeline(all, packing.unpack(), () => {}) as unknown as Readable;
+  const { first, all } = await peek(input);
+  const compression = compressions.find((candidate) => candidate.name === detectFormat(first));
+  if (compression !== undefined) {
+    const decompressed = pipeline(all, compression.unpack(), () => {}) as unknown as Readable;
     try {
-      yield* plainBytes(unpacked, { name, encoding });
+      yield* toPlainUtf8(decompressed, { name, encoding });
     } catch (cause) {
       const { code, message } = cause as NodeJS.ErrnoException;
       if (code === undefined || !/^(?:Z|ERR_Z)/u.test(code)) throw cause;
-      throw new Error(`${name} is not valid ${packing.name}: ${message}`, { cause });
+      throw new Error(`${name} is not valid ${compression.name}: ${message}`, { cause });
     }
     return;
   }
-  const named = markedEncoding(first) ?? encoding;
-  if (named === undefined || named === 'utf-8') yield* all;
-  else yield* decoded(all, named, name);
+  const sourceEncoding = markedEncoding(first) ?? encoding;
+  if (sourceEncoding === undefined || sourceEncoding === 'utf-8') yield* all;
+  else yield* transcode(all, sourceEncoding, name);
 }
 
-async function* decoded(input: Bytes, encoding: string, name: string): AsyncGenerator<Uint8Array> {
+async function* transcode(
+  input: Bytes,
+  encoding: string,
+  name: string,
+): AsyncGenerator<Uint8Array> {
   const decoder = new TextDecoder(encoding, { fatal: true });
   const decode = (bytes?: Uint8Array): Uint8Array => {
     try {
       return Buffer.from(decoder.decode(bytes, { stream: bytes !== undefined }));
     } catch (cause) {
-      throw new Error(`${name} is not valid ${encoding}: specify its encoding (--encoding)`, { cause });
+      throw new Error(`${name} is not valid ${encoding}: specify its encoding (--encoding)`, {
+        cause,
+      });
     }
   };
   for await (const bytes of input) yield decode(bytes);
@@ -73,10 +81,10 @@ async function* decoded(input: Bytes, encoding: string, name: string): AsyncGene
 }
 
 /** Reads the first bytes without consuming them: `all` still yields the whole input. */
-async function begun(input: Bytes): Promise<{ readonly first: Uint8Array; readonly all: Bytes }> {
+async function peek(input: Bytes): Promise<{ readonly first: Uint8Array; readonly all: Bytes }> {
   const rest = input[Symbol.asyncIterator]();
   let first: Uint8Array = new Uint8Array();
-  while (first.length < signBytes) {
+  while (first.length < magicBytes) {
     const { done, value } = await rest.next();
     if (done === true) break;
     first = Buffer.concat([first, value]);

@@ -11,19 +11,21 @@ const replacement = '\ufffd';
 export function assertUtf8(text: string, bytes: Uint8Array, name: string, from: number): void {
   if (!text.includes(replacement) || isUtf8(bytes)) return;
   const remedy = 'specify its encoding (for example --encoding latin1)';
-  throw new Error(`${name} is not valid UTF-8 at byte ${from + flawAt(text, bytes)}: ${remedy}`);
+  throw new Error(
+    `${name} is not valid UTF-8 at byte ${from + firstInvalidOffset(text, bytes)}: ${remedy}`,
+  );
 }
 
 /** The offset of the first invalid byte. */
-function flawAt(text: string, bytes: Uint8Array): number {
-  for (let at = text.indexOf(replacement); ; at = text.indexOf(replacement, at + 1)) {
-    const offset = Buffer.byteLength(text.slice(0, at));
-    const isWritten = Buffer.from(replacement).equals(bytes.subarray(offset, offset + 3));
-    if (!isWritten) return offset;
+function firstInvalidOffset(text: string, bytes: Uint8Array): number {
+  for (let index = text.indexOf(replacement); ; index = text.indexOf(replacement, index + 1)) {
+    const offset = Buffer.byteLength(text.slice(0, index));
+    const isLiteral = Buffer.from(replacement).equals(bytes.subarray(offset, offset + 3));
+    if (!isLiteral) return offset;
   }
 }
 
 /** Removes a leading byte-order mark. */
-export function withoutMark(text: string): string {
+export function stripBom(text: string): string {
   return text.startsWith('\ufeff') ? text.slice(1) : text;
 }

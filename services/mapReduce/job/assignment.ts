@@ -1,10 +1,10 @@
 /** A task as a worker receives it, and how the worker reports a failure. */
-import type { Stage } from './jobContext.js';
+import type { JobStage } from './jobContext.js';
 import type { ByteRange, JobPlan } from './jobPlan.js';
 
 /** A task, with everything that a worker needs to run it. */
 export interface Assignment {
-  readonly stage: Stage;
+  readonly stage: JobStage;
   readonly task: number;
   /** Identifies this attempt, and is part of the names of its files. */
   readonly token: number;
@@ -29,13 +29,13 @@ export class RecordFailure extends Error {
   readonly record: ByteRange;
 
   constructor(cause: unknown, record: ByteRange) {
-    super(reasonOf(cause), { cause });
+    super(errorMessageOf(cause), { cause });
     this.name = 'RecordFailure';
     this.record = record;
   }
 }
 
 /** The message of a thrown value. */
-export function reasonOf(thrown: unknown): string {
+export function errorMessageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }

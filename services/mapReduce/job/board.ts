@@ -24,7 +24,7 @@ export const board = setup({
       return { jobs: [...jobs, event.job] };
     }),
     remove: assign(({ context: { jobs }, event }) => ({
-      jobs: jobs.filter((one) => one !== event.job),
+      jobs: jobs.filter((name) => name !== event.job),
     })),
   },
 }).createMachine({

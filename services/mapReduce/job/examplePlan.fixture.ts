@@ -4,7 +4,7 @@ import { type JobPlan, planDefaults } from './jobPlan.js';
 /** A plan with `files` input files of one byte each, and the given overrides. */
 export function examplePlan({
   files = 3,
-  ...rest
+  ...overrides
 }: Partial<Omit<JobPlan, 'files'>> & { readonly files?: number } = {}): JobPlan {
   return {
     ...planDefaults,
@@ -12,7 +12,7 @@ export function examplePlan({
     parameters: {},
     inFolder: '/in',
     outFolder: '/out',
-    files: Array.from({ length: files }, (_, number) => ({ name: `f${number}`, bytes: 1 })),
-    ...rest,
+    files: Array.from({ length: files }, (_, index) => ({ name: `f${index}`, bytes: 1 })),
+    ...overrides,
   };
 }

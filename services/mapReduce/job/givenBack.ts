@@ -5,9 +5,9 @@
  * MapReduce paper (§4.6). A map task that exhausts its attempts without a culprit record is skipped
  * as a whole.
  */
-import type { EventOf, JobContext, Skipped, TaskRecord } from './jobContext.js';
-import { type ByteRange, placeText, splitOf } from './jobPlan.js';
-import { settled, skippedToken } from './jobTasks.js';
+import type { JobContext, JobEventOf, Skipped, TaskRecord } from './jobContext.js';
+import { type ByteRange, formatLocation, splitOf } from './jobPlan.js';
+import { finishTask, skippedToken } from './jobTasks.js';
 
 /** The maximum number of skipped records and splits per job. One more fails the job. */
 export const skippedMax = 1_000;
@@ -15,7 +15,7 @@ export const skippedMax = 1_000;
  * The minimum attempt limit once a failing record is known. The first crash of a process does not
  * identify its record, and skipping takes two more failures.
  */
-const attemptsAtRecord = 3;
+const attemptsForBadRecord = 3;
 /** Failure reasons come from user code, so they are truncated to this length. */
 export const reasonLengthMax = 500;
 
@@ -26,78 +26,88 @@ interface Failure {
 }
 
 /** Records a failed attempt, and requeues its task unless the attempt limit is reached. */
-export function givenBack(before: JobContext, event: EventOf<'failed'>): JobContext {
+export function failAttempt(before: JobContext, event: JobEventOf<'failed'>): JobContext {
   const attempt = before.attempts.find(({ token }) => token === event.token)!;
   const { task, isLate } = attempt;
   const record = recordOf(before, task, event.record);
   const failure = { reason: event.reason.slice(0, reasonLengthMax), record };
   const context = {
     ...before,
-    attempts: before.attempts.filter((one) => one !== attempt),
+    attempts: before.attempts.filter((other) => other !== attempt),
     // A timed-out attempt's task has already been requeued.
     again: isLate ? before.again : [...before.again, task],
   };
   // The attempt started before this record was skipped, so its failure is not counted.
-  if (record !== undefined && context.skipped.some((one) => isSame(one, record))) return context;
-  if (context.plan!.isSkipping && record !== undefined) return suspected(context, record, failure);
-  return counted(context, task, failure);
+  if (
+    record !== undefined &&
+    context.skipped.some((skippedRecord) => isSameRecord(skippedRecord, record))
+  )
+    return context;
+  if (context.plan!.isSkipping && record !== undefined)
+    return suspectRecord(context, record, failure);
+  return countFailure(context, task, failure);
 }
 
 /** Returns the reported record, or undefined if it is not within this map task's split. */
 function recordOf(
   { plan, maps }: JobContext,
   task: number,
-  at: ByteRange | undefined,
+  range: ByteRange | undefined,
 ): TaskRecord | undefined {
-  if (at === undefined || maps.length > 0) return undefined;
-  const { from, to } = at;
-  const piece = splitOf(plan!, task);
-  const isWhole = Number.isSafeInteger(from) && Number.isSafeInteger(to);
-  return isWhole && piece.from <= from && from < piece.to && from < to
+  if (range === undefined || maps.length > 0) return undefined;
+  const { from, to } = range;
+  const split = splitOf(plan!, task);
+  const isInteger = Number.isSafeInteger(from) && Number.isSafeInteger(to);
+  return isInteger && split.from <= from && from < split.to && from < to
     ? { task, from, to }
     : undefined;
 }
 
 /** Records are identified by their task and start offset. */
-function isSame(one: TaskRecord, other: TaskRecord): boolean {
-  return one.task === other.task && one.from === other.from;
+function isSameRecord(record: TaskRecord, other: TaskRecord): boolean {
+  return record.task === other.task && record.from === other.from;
 }
 
 /** Marks a record as suspect after its first failure, and skips it after the second. */
-function suspected(context: JobContext, record: TaskRecord, failure: Failure): JobContext {
+function suspectRecord(context: JobContext, record: TaskRecord, failure: Failure): JobContext {
   const { suspects, failures } = context;
-  const others = suspects.filter((one) => !isSame(one, record));
+  const others = suspects.filter((suspect) => !isSameRecord(suspect, record));
   if (others.length === suspects.length) {
-    return counted({ ...context, suspects: [...suspects, record] }, record.task, failure);
+    return countFailure({ ...context, suspects: [...suspects, record] }, record.task, failure);
   }
-  const afresh = { ...failures, [record.task]: 0 };
-  return leftOut({ ...context, suspects: others, failures: afresh }, { ...failure, ...record });
+  const resetFailures = { ...failures, [record.task]: 0 };
+  return skipRecord(
+    { ...context, suspects: others, failures: resetFailures },
+    { ...failure, ...record },
+  );
 }
 
 /** Counts a failure. At the attempt limit, skips the task's split or fails the job. */
-function counted(context: JobContext, task: number, failure: Failure): JobContext {
+function countFailure(context: JobContext, task: number, failure: Failure): JobContext {
   const { plan, maps, failures } = context;
   const { attemptsMax, isSkipping } = plan!;
   const isMapping = maps.length === 0;
   const count = (failures[task] ?? 0) + 1;
-  const after = { ...context, failures: { ...failures, [task]: count } };
-  const isKnown = isSkipping && failure.record !== undefined;
-  if (count < (isKnown ? Math.max(attemptsAtRecord, attemptsMax) : attemptsMax)) return after;
-  if (!isSkipping || !isMapping) return { ...after, failure: failureText(after, task, failure) };
-  const piece = { ...splitOf(plan!, task), task, reason: failure.reason };
+  const updated = { ...context, failures: { ...failures, [task]: count } };
+  const isRecordKnown = isSkipping && failure.record !== undefined;
+  if (count < (isRecordKnown ? Math.max(attemptsForBadRecord, attemptsMax) : attemptsMax))
+    return updated;
+  if (!isSkipping || !isMapping)
+    return { ...updated, failure: failureText(updated, task, failure) };
+  const split = { ...splitOf(plan!, task), task, reason: failure.reason };
   // The skipped split subsumes its skipped records.
-  const skipped = context.skipped.filter((one) => one.task !== task);
+  const skipped = context.skipped.filter((skippedRecord) => skippedRecord.task !== task);
   // No attempt has this token, so reduce tasks read nothing from this map task.
-  return leftOut({ ...after, ...settled(after, task, skippedToken), skipped }, piece);
+  return skipRecord({ ...updated, ...finishTask(updated, task, skippedToken), skipped }, split);
 }
 
-function leftOut(context: JobContext, { task, from, to, reason }: Skipped): JobContext {
+function skipRecord(context: JobContext, { task, from, to, reason }: Skipped): JobContext {
   const { skipped } = context;
   if (skipped.length < skippedMax) {
     return { ...context, skipped: [...skipped, { task, from, to, reason }] };
   }
-  const place = placeText({ ...splitOf(context.plan!, task), from, to });
-  const failure = `${skippedMax} records are already skipped, and ${place} would be one more`;
+  const location = formatLocation({ ...splitOf(context.plan!, task), from, to });
+  const failure = `${skippedMax} records are already skipped, and ${location} would be one more`;
   return { ...context, failure: `${failure}: ${reason}` };
 }
 
@@ -107,9 +117,9 @@ function failureText(context: JobContext, task: number, failure: Failure): strin
   const times = `failed ${plan!.attemptsMax} times; the last time`;
   if (reduces.length > 0) return `publishing the outputs ${times}: ${reason}`;
   if (maps.length > 0) return `reduce task ${task} ${times}: ${reason}`;
-  const piece = splitOf(plan!, task);
+  const split = splitOf(plan!, task);
   if (record !== undefined) {
-    return `map task ${task} ${times} at ${placeText({ ...piece, ...record })}: ${reason}`;
+    return `map task ${task} ${times} at ${formatLocation({ ...split, ...record })}: ${reason}`;
   }
-  return `map task ${task} (${placeText(piece)}) ${times}: ${reason}`;
+  return `map task ${task} (${formatLocation(split)}) ${times}: ${reason}`;
 }

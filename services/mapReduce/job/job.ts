@@ -12,19 +12,19 @@
  * Each event resets a single timer for the earliest deadline, which is cheaper than one per task.
  */
 import { assign, type SnapshotFrom, setup } from 'xstate';
-import { givenBack } from './givenBack.js';
-import type { EventOf, JobContext, JobEvent, Stage } from './jobContext.js';
+import { failAttempt } from './givenBack.js';
+import type { JobContext, JobEvent, JobEventOf, JobStage } from './jobContext.js';
 import {
-  completed,
+  assignTask,
+  completeAttempt,
   enterStage,
-  givenOut,
+  expireAttempts,
   isAttempt,
-  submitted,
-  takenBack,
+  submitJob,
   untilFirstDeadline,
 } from './jobTasks.js';
 
-const begun: JobContext = {
+const initialContext: JobContext = {
   plan: undefined,
   maps: [],
   reduces: [],
@@ -43,23 +43,25 @@ const begun: JobContext = {
   endedMs: 0,
 };
 
-const working = setup({
+const jobSetup = setup({
   types: { context: {} as JobContext, events: {} as JobEvent },
   guards: {
     isAttempt: ({ context, event }) =>
-      isAttempt(context, (event as EventOf<'report' | 'failed'>).token),
+      isAttempt(context, (event as JobEventOf<'report' | 'failed'>).token),
     allDone: ({ context }) => context.doneCount === context.tasks.length,
     hasFailed: ({ context }) => context.failure !== undefined,
   },
   delays: { firstDeadline: ({ context }) => untilFirstDeadline(context) },
   actions: {
-    submit: assign(({ event }) => submitted(begun, (event as EventOf<'submit'>).plan)),
-    giveOut: assign(({ context, event }) => givenOut(context, (event as EventOf<'ask'>).worker)),
-    complete: assign(({ context, event }) =>
-      completed(context, (event as EventOf<'report'>).token),
+    submit: assign(({ event }) => submitJob(initialContext, (event as JobEventOf<'submit'>).plan)),
+    giveOut: assign(({ context, event }) =>
+      assignTask(context, (event as JobEventOf<'ask'>).worker),
     ),
-    giveBack: assign(({ context, event }) => givenBack(context, event as EventOf<'failed'>)),
-    takeBack: assign(({ context }) => takenBack(context)),
+    complete: assign(({ context, event }) =>
+      completeAttempt(context, (event as JobEventOf<'report'>).token),
+    ),
+    giveBack: assign(({ context, event }) => failAttempt(context, event as JobEventOf<'failed'>)),
+    takeBack: assign(({ context }) => expireAttempts(context)),
     beginReducing: assign(({ context }) => enterStage(context, 'reducing')),
     beginPublishing: assign(({ context }) => enterStage(context, 'publishing')),
     end: assign(({ context }) => enterStage(context, 'ended')),
@@ -67,22 +69,22 @@ const working = setup({
 });
 
 /** The transitions that all stages share: assigning, completing, failing and timing out tasks. */
-function tasksOf<S extends Stage>(stage: S) {
-  const again = { target: stage, reenter: true } as const;
+function stageTransitions<S extends JobStage>(stage: S) {
+  const reenterStage = { target: stage, reenter: true } as const;
   return {
-    after: { firstDeadline: { ...again, actions: 'takeBack' } },
+    after: { firstDeadline: { ...reenterStage, actions: 'takeBack' } },
     on: {
-      ask: { ...again, actions: 'giveOut' },
-      report: { ...again, guard: 'isAttempt', actions: 'complete' },
-      failed: { ...again, guard: 'isAttempt', actions: 'giveBack' },
+      ask: { ...reenterStage, actions: 'giveOut' },
+      report: { ...reenterStage, guard: 'isAttempt', actions: 'complete' },
+      failed: { ...reenterStage, guard: 'isAttempt', actions: 'giveBack' },
     },
   } as const;
 }
 
 /** The statechart of a MapReduce job, from submission to its end. */
-export const job = working.createMachine({
+export const job = jobSetup.createMachine({
   id: 'job',
-  context: begun,
+  context: initialContext,
   initial: 'waiting',
   states: {
     waiting: { on: { submit: { target: 'mapping', actions: 'submit' }, cancel: 'cancelled' } },
@@ -91,16 +93,16 @@ export const job = working.createMachine({
         { guard: 'hasFailed', target: 'failed' },
         { guard: 'allDone', target: 'reducing', actions: 'beginReducing' },
       ],
-      after: tasksOf('mapping').after,
-      on: { ...tasksOf('mapping').on, cancel: 'cancelled' },
+      after: stageTransitions('mapping').after,
+      on: { ...stageTransitions('mapping').on, cancel: 'cancelled' },
     },
     reducing: {
       always: [
         { guard: 'hasFailed', target: 'failed' },
         { guard: 'allDone', target: 'publishing', actions: 'beginPublishing' },
       ],
-      after: tasksOf('reducing').after,
-      on: { ...tasksOf('reducing').on, cancel: 'cancelled' },
+      after: stageTransitions('reducing').after,
+      on: { ...stageTransitions('reducing').on, cancel: 'cancelled' },
     },
     // Cannot be cancelled: publishing is quick, and partial outputs would be worse than all.
     publishing: {
@@ -108,7 +110,7 @@ export const job = working.createMachine({
         { guard: 'hasFailed', target: 'failed' },
         { guard: 'allDone', target: 'done' },
       ],
-      ...tasksOf('publishing'),
+      ...stageTransitions('publishing'),
     },
     done: { type: 'final', entry: 'end' },
     failed: { type: 'final', entry: 'end' },

@@ -2,7 +2,7 @@
 import type { ByteRange, JobPlan } from './jobPlan.js';
 
 /** The stages in which a job has tasks. */
-export type Stage = 'mapping' | 'reducing' | 'publishing';
+export type JobStage = 'mapping' | 'reducing' | 'publishing';
 
 /** One execution of a task by one worker. */
 export interface Attempt {
@@ -75,4 +75,4 @@ export type JobEvent =
   | { readonly type: 'cancel' };
 
 /** The job event of the given type. */
-export type EventOf<T extends JobEvent['type']> = Extract<JobEvent, { type: T }>;
+export type JobEventOf<T extends JobEvent['type']> = Extract<JobEvent, { type: T }>;

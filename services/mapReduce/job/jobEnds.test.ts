@@ -4,7 +4,7 @@ import { systemClock } from '../../../actors/time/clock.js';
 import { jobAt, mapReduceMachines } from '../mapReduceMachines.js';
 import { examplePlan } from './examplePlan.fixture.js';
 import type { JobEvent } from './jobContext.js';
-import { JobEnds } from './jobEnds.js';
+import { JobEndWatcher } from './jobEnds.js';
 
 let cluster: Cluster<any, any, any, any>;
 beforeEach(async () => {
@@ -15,34 +15,34 @@ afterEach(() => cluster.stop());
 it('notifies listeners one second after a job ends, unless they have unsubscribed', async () => {
   const job = jobAt(cluster, 'one');
   /** The delay of the pending timer, in ms. */
-  let waited: number | undefined;
-  let pass = (): void => {};
+  let timerMs: number | undefined;
+  let fireTimer = (): void => {};
   const clock = {
     ...systemClock(),
     schedule(ms: number, run: () => void) {
-      [waited, pass] = [ms, run];
+      [timerMs, fireTimer] = [ms, run];
       return () => {
-        waited = undefined;
+        timerMs = undefined;
       };
     },
   };
-  const ends = new JobEnds(cluster, clock);
-  const heard: string[] = [];
-  const listen = (name: string) => ends.listen('one', () => heard.push(name));
+  const watcher = new JobEndWatcher(cluster, clock);
+  const notified: string[] = [];
+  const listen = (name: string) => watcher.listen('one', () => notified.push(name));
   const [stopFirst, stopSecond] = [listen('first'), listen('second')];
   /** Sends an event, and returns the pending timer's delay once the watcher has seen it. */
-  const after = async (event: JobEvent): Promise<number | undefined> => {
+  const timerAfter = async (event: JobEvent): Promise<number | undefined> => {
     await job.execute(event);
     await new Promise((resolve) => setImmediate(resolve));
-    return waited;
+    return timerMs;
   };
-  expect(await after({ type: 'submit', plan: examplePlan() })).toBeUndefined();
-  expect(await after({ type: 'ask', worker: 'w' })).toBeUndefined();
-  expect(await after({ type: 'cancel' })).toBe(1_000);
+  expect(await timerAfter({ type: 'submit', plan: examplePlan() })).toBeUndefined();
+  expect(await timerAfter({ type: 'ask', worker: 'w' })).toBeUndefined();
+  expect(await timerAfter({ type: 'cancel' })).toBe(1_000);
   stopFirst();
-  expect(waited).toBe(1_000);
-  pass();
-  expect(heard).toEqual(['second']);
+  expect(timerMs).toBe(1_000);
+  fireTimer();
+  expect(notified).toEqual(['second']);
   stopSecond();
-  expect(waited).toBeUndefined();
+  expect(timerMs).toBeUndefined();
 });

@@ -10,16 +10,16 @@ import { watchState } from '../watchState.js';
 /** How long a task may outlive its job, in ms. */
 const graceMs = 1_000;
 
-interface Watched {
+interface WatchedJob {
   readonly listeners: Set<() => void>;
   readonly stop: () => void;
 }
 
-export class JobEnds {
+export class JobEndWatcher {
   readonly #connection: ActorConnection;
   readonly #clock: Clock;
   /** The watched jobs, by name. */
-  readonly #watched = new Map<string, Watched>();
+  readonly #watched = new Map<string, WatchedJob>();
 
   constructor(connection: ActorConnection, clock: Clock = systemClock()) {
     this.#connection = connection;
@@ -27,10 +27,10 @@ export class JobEnds {
   }
 
   /** Calls `onEnded` one second after the job ends. Returns the function that unsubscribes. */
-  listen(job: string, onOver: () => void): () => void {
+  listen(job: string, onEnded: () => void): () => void {
     const watched = this.#watched.get(job) ?? this.#watch(job);
     // Wrap the callback, so that the same one can be registered twice.
-    const listener = (): void => onOver();
+    const listener = (): void => onEnded();
     watched.listeners.add(listener);
     return () => {
       watched.listeners.delete(listener);
@@ -40,16 +40,16 @@ export class JobEnds {
     };
   }
 
-  #watch(job: string): Watched {
+  #watch(job: string): WatchedJob {
     const listeners = new Set<() => void>();
     let cancel = (): void => {};
-    const tell = (): void => {
+    const notify = (): void => {
       for (const listener of listeners) listener();
     };
     const unwatch = watchState(jobAt(this.#connection, job), ({ status }) => {
       if (status === 'active') return;
       cancel();
-      cancel = this.#clock.schedule(graceMs, tell);
+      cancel = this.#clock.schedule(graceMs, notify);
     });
     const stop = (): void => {
       cancel();

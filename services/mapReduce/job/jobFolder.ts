@@ -4,7 +4,7 @@
  */
 
 /** The name prefix of job folders. */
-export const jobFolderStart = '.mapreduce-';
+export const jobFolderPrefix = '.mapreduce-';
 
 /** Whether a file name is that of a job output. */
 export function isOutputName(name: string): boolean {
@@ -19,7 +19,7 @@ export class JobFolder {
   constructor(outFolder: string, jobName: string) {
     this.outFolder = outFolder;
     this.jobName = jobName;
-    this.path = `${outFolder}/${jobFolderStart}${jobName}`;
+    this.path = `${outFolder}/${jobFolderPrefix}${jobName}`;
   }
 
   /** The intermediate file that an attempt at map task `map` writes for reduce task `reduce`. */
@@ -33,12 +33,12 @@ export class JobFolder {
   }
 
   /** An attempt's temporary UTF-8 copy of a compressed or encoded input file. */
-  plain(token: number): string {
+  decodedInput(token: number): string {
     return `${this.path}/plain-${token}`;
   }
 
   /** The unpublished output of an attempt at reduce task `reduce`. */
-  attempted(reduce: number, token: number): string {
+  attemptOutput(reduce: number, token: number): string {
     return `${this.path}/mr-out-${reduce}.${token}`;
   }
 

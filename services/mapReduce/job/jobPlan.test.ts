@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { examplePlan } from './examplePlan.fixture.js';
-import { mapTaskCount, planFlaw, planLimits, splitOf } from './jobPlan.js';
+import { mapTaskCount, planLimits, splitOf, validateJobPlan } from './jobPlan.js';
 
 describe('a plan', () => {
   const files = [
@@ -29,11 +29,11 @@ describe('a plan', () => {
     [{ attemptsMax: 0.5 }, 'attemptsMax'],
     [{ files: planLimits.mapTasksMax + 1 }, 'too many'],
     [{ files: 100_000 }, 'characters'],
-  ])('is rejected with %o', (wrong, reason) => {
-    expect(planFlaw(examplePlan(wrong))).toContain(reason);
+  ])('is rejected with %o', (overrides, reason) => {
+    expect(validateJobPlan(examplePlan(overrides))).toContain(reason);
   });
 
   it('is valid with the defaults', () => {
-    expect(planFlaw(examplePlan())).toBeUndefined();
+    expect(validateJobPlan(examplePlan())).toBeUndefined();
   });
 });

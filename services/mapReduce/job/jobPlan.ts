@@ -83,44 +83,44 @@ export interface Split extends ByteRange {
 }
 
 /** Formats a split's location for messages. */
-export function placeText({ name, from, to }: Split): string {
+export function formatLocation({ name, from, to }: Split): string {
   return `bytes ${from} to ${to} of ${name}`;
 }
 
-function piecesOf({ bytes }: InputFile, splitBytes: number): number {
+function splitCountOf({ bytes }: InputFile, splitBytes: number): number {
   // An empty file is one split too, because the map function may use its name.
   return Math.max(1, Math.ceil(bytes / splitBytes));
 }
 
 export function mapTaskCount({ files, splitBytes }: JobPlan): number {
-  return files.reduce((count, file) => count + piecesOf(file, splitBytes), 0);
+  return files.reduce((count, file) => count + splitCountOf(file, splitBytes), 0);
 }
 
 /** Returns a map task's file and that file's first task. Throws if there is no such task. */
-function placeOf({ files, splitBytes }: JobPlan, task: number) {
+function locateTask({ files, splitBytes }: JobPlan, task: number) {
   let first = 0;
   for (const file of files) {
-    const pieces = piecesOf(file, splitBytes);
-    if (task < first + pieces) return { file, first };
-    first += pieces;
+    const splitCount = splitCountOf(file, splitBytes);
+    if (task < first + splitCount) return { file, first };
+    first += splitCount;
   }
   throw new RangeError(`map task ${task} is out of range (${first} tasks)`);
 }
 
 /** Returns a map task's file. Throws if there is no such task. */
 export function fileOf(plan: JobPlan, task: number): InputFile {
-  return placeOf(plan, task).file;
+  return locateTask(plan, task).file;
 }
 
 /** Returns a map task's split. Throws if there is no such task. */
 export function splitOf(plan: JobPlan, task: number): Split {
-  const { file, first } = placeOf(plan, task);
+  const { file, first } = locateTask(plan, task);
   const from = (task - first) * plan.splitBytes;
   return { name: file.name, from, to: Math.min(file.bytes, from + plan.splitBytes) };
 }
 
 /** Translates a byte range of a map task into a range of the actual file that contains it. */
-export function placeIn(plan: JobPlan, task: number, range: ByteRange): Split {
+export function locateRange(plan: JobPlan, task: number, range: ByteRange): Split {
   const file = fileOf(plan, task);
   let { from, to } = range;
   for (const { name, bytes } of file.parts ?? []) {
@@ -132,12 +132,13 @@ export function placeIn(plan: JobPlan, task: number, range: ByteRange): Split {
 }
 
 /** Returns a one-line validation error, or undefined if the plan is valid. */
-export function planFlaw(plan: JobPlan): string | undefined {
+export function validateJobPlan(plan: JobPlan): string | undefined {
   const { files, reduceCount, splitBytes, taskTimeoutMs, taskLimitMs, attemptsMax } = plan;
   const { mapTasksMax, reduceCountMax, namesLengthMax, taskLimitMsMax } = planLimits;
-  const wholes = { splitBytes, taskTimeoutMs, taskLimitMs, attemptsMax, reduceCount };
-  for (const [name, value] of Object.entries(wholes)) {
-    if (!(Number.isSafeInteger(value) && value >= 1)) return `${name}: ${value} is not a positive integer`;
+  const integerOptions = { splitBytes, taskTimeoutMs, taskLimitMs, attemptsMax, reduceCount };
+  for (const [name, value] of Object.entries(integerOptions)) {
+    if (!(Number.isSafeInteger(value) && value >= 1))
+      return `${name}: ${value} is not a positive integer`;
   }
   if (taskLimitMs > taskLimitMsMax) return `taskLimitMs: at most ${taskLimitMsMax}`;
   if (files.length === 0) return 'there is no input: name at least one file';

@@ -5,7 +5,7 @@ import { job } from './job.js';
 import type { JobEvent } from './jobContext.js';
 import { jobProgress, leftOut } from './jobProgress.js';
 
-function after(...events: readonly JobEvent[]) {
+function progressAfter(...events: readonly JobEvent[]) {
   const actor = createActor(job).start();
   for (const event of events) actor.send(event);
   const snapshot = actor.getSnapshot();
@@ -17,7 +17,7 @@ const ask = { type: 'ask', worker: 'one' } as const;
 
 describe('the progress of a job', () => {
   it('is counted by stage', () => {
-    const { state, stages, mappedBytes, inputBytes, elapsedMs } = after(
+    const { state, stages, mappedBytes, inputBytes, elapsedMs } = progressAfter(
       submit,
       ask,
       { type: 'report', token: 1 },
@@ -31,14 +31,17 @@ describe('the progress of a job', () => {
   });
 
   it('keeps the counts after the job ends', () => {
-    const all = [1, 2, 3, 4, 5, 6].flatMap((token): JobEvent[] => [ask, { type: 'report', token }]);
-    const { state, stages } = after(submit, ...all);
+    const events = [1, 2, 3, 4, 5, 6].flatMap((token): JobEvent[] => [
+      ask,
+      { type: 'report', token },
+    ]);
+    const { state, stages } = progressAfter(submit, ...events);
     expect(state).toBe('done');
     expect(stages.map(({ done }) => done)).toEqual([3, 2]);
   });
 
   it('is empty before submission', () => {
-    expect(after()).toMatchObject({ state: 'waiting', inputBytes: 0, elapsedMs: 0 });
+    expect(progressAfter()).toMatchObject({ state: 'waiting', inputBytes: 0, elapsedMs: 0 });
   });
 
   it('reports the location and reason of skipped input', () => {

@@ -1,13 +1,13 @@
 /** Summarizes a job's progress for display. */
 
 import type { JobSnapshot } from './job.js';
-import type { JobContext, Stage } from './jobContext.js';
-import { fileOf, type InputFile, placeIn, splitOf } from './jobPlan.js';
+import type { JobContext, JobStage } from './jobContext.js';
+import { fileOf, type InputFile, locateRange, splitOf } from './jobPlan.js';
 import { skippedToken } from './jobTasks.js';
 
 /** The task counts of one stage. */
 export interface StageProgress {
-  readonly stage: Exclude<Stage, 'publishing'>;
+  readonly stage: Exclude<JobStage, 'publishing'>;
   readonly waiting: number;
   readonly running: number;
   readonly done: number;
@@ -39,9 +39,9 @@ export function jobProgress(
   const running = new Set(context.attempts.map(({ task }) => task)).size;
   const stageOf = (stage: StageProgress['stage'], tokens: readonly number[], count: number) => {
     const done = tokens.filter((token) => token !== 0).length;
-    const isNow = value === stage;
-    const busy = isNow ? running : 0;
-    return { stage, done, running: busy, waiting: count - done - busy };
+    const isCurrent = value === stage;
+    const runningCount = isCurrent ? running : 0;
+    return { stage, done, running: runningCount, waiting: count - done - runningCount };
   };
   return {
     state: value,
@@ -80,6 +80,6 @@ export interface LeftOut {
 /** Lists the input that a job skipped. */
 export function leftOut({ plan, skipped }: JobContext): readonly LeftOut[] {
   return skipped.map(({ task, from, to, reason }) => {
-    return { ...placeIn(plan!, task, { from, to }), reason };
+    return { ...locateRange(plan!, task, { from, to }), reason };
   });
 }

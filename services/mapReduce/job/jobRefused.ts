@@ -2,8 +2,8 @@
 
 /** A job request was rejected. The one-line message names the problem and a remedy. */
 export class JobRefused extends Error {
-  constructor(line: string, options?: ErrorOptions) {
-    super(line, options);
+  constructor(message: string, options?: ErrorOptions) {
+    super(message, options);
     this.name = 'JobRefused';
   }
 }

@@ -6,29 +6,29 @@ import { job } from './job.js';
 import type { JobEvent } from './jobContext.js';
 import type { JobPlan } from './jobPlan.js';
 
-export class Stage {
+export class TestJob {
   readonly #clock = new SimulatedClock();
   readonly #actor = createActor(job, { clock: this.#clock }).start();
 
   /** Submits a job with `files` input files of `bytes` bytes each. */
   constructor({
     bytes = 1,
-    ...rest
+    ...overrides
   }: NonNullable<Parameters<typeof examplePlan>[0]> & { readonly bytes?: number } = {}) {
-    const plan = examplePlan(rest);
+    const plan = examplePlan(overrides);
     const files: JobPlan['files'] = plan.files.map(({ name }) => ({ name, bytes }));
     this.send({ type: 'submit', plan: { ...plan, files } });
   }
 
   send(event: JobEvent): SnapshotFrom<typeof job> {
     onOccasion({ at: this.#clock.now(), seed: 0 }, () => this.#actor.send(event));
-    return this.now;
+    return this.snapshot;
   }
 
   /** Requests a task. Returns the attempt's token, or undefined if none was assigned. */
   ask(worker: string): number | undefined {
     const { context } = this.send({ type: 'ask', worker });
-    return context.attempts.find((one) => one.worker === worker && !one.isLate)?.token;
+    return context.attempts.find((attempt) => attempt.worker === worker && !attempt.isLate)?.token;
   }
 
   report(token: number | undefined): SnapshotFrom<typeof job> {
@@ -37,14 +37,14 @@ export class Stage {
 
   /** Completes all remaining tasks as one worker. */
   finish(): void {
-    while (this.now.status === 'active') this.report(this.ask('all'));
+    while (this.snapshot.status === 'active') this.report(this.ask('all'));
   }
 
-  after(ms: number): void {
+  advance(ms: number): void {
     onOccasion({ at: this.#clock.now() + ms, seed: 0 }, () => this.#clock.increment(ms));
   }
 
-  get now(): SnapshotFrom<typeof job> {
+  get snapshot(): SnapshotFrom<typeof job> {
     return this.#actor.getSnapshot();
   }
 }

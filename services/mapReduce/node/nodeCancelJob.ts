@@ -12,7 +12,7 @@ import { discardJobFolder } from './nodeJobFolders.js';
 export async function cancelJob(connection: ActorConnection, name: string): Promise<void> {
   const job = jobAt(connection, name);
   const { plan } = (await job.read()).context;
-  if (plan === undefined) throw unknownJob(name);
+  if (plan === undefined) throw unknownJobError(name);
   const state = await job.execute({ type: 'cancel' }).then(
     ({ snapshot }) => snapshot.value,
     // A job that has ended accepts no events.
@@ -30,6 +30,6 @@ export async function cancelJob(connection: ActorConnection, name: string): Prom
 }
 
 /** The error for an unknown job name. */
-export function unknownJob(name: string): JobRefused {
+export function unknownJobError(name: string): JobRefused {
   return new JobRefused(`there is no job ${name}: "mapreduce status" lists the running jobs`);
 }

@@ -5,10 +5,10 @@
 import { Worker } from 'node:worker_threads';
 
 /** The watchdog's poll interval, in ms. */
-const lookMs = 1_000;
+const pollMs = 1_000;
 
 /** The watchdog's source. The parent is gone if the process was reparented or its pid is free. */
-const program = `
+const watchdogSource = `
   const process = require('node:process');
   const { workerData: parent } = require('node:worker_threads');
   setInterval(() => {
@@ -18,23 +18,23 @@ const program = `
       if (error.code === 'EPERM') return;
     }
     process.kill(process.pid, 'SIGKILL');
-  }, ${lookMs});
+  }, ${pollMs});
 `;
 
-const smallest = { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 1, stackSizeMb: 1 };
+const minimalResources = { maxOldGenerationSizeMb: 8, maxYoungGenerationSizeMb: 1, stackSizeMb: 1 };
 
 /** Starts the watchdog. The parent passes its own pid, because it may die before this call. */
-export function endWithParent(parent: number): void {
+export function endWithParent(parentPid: number): void {
   // The watchdog needs none of this process's flags or loaders.
   const options = {
     eval: true,
     execArgv: [],
     env: {},
-    resourceLimits: smallest,
-    workerData: parent,
+    resourceLimits: minimalResources,
+    workerData: parentPid,
   };
-  const watching = new Worker(program, options);
+  const watchdog = new Worker(watchdogSource, options);
   // The worker still functions without a watchdog.
-  watching.on('error', () => {});
-  watching.unref();
+  watchdog.on('error', () => {});
+  watchdog.unref();
 }

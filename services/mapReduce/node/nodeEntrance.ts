@@ -39,19 +39,19 @@ export function connectTo(entrance: Entrance): JobsConnection {
   port.notices$.subscribe((notice) => {
     if (notice.type === 'refused') reasons.set(notice.peer, notice.reason);
   });
-  const explained = <T>(call: Promise<T>): Promise<T> =>
+  const withExplanation = <T>(call: Promise<T>): Promise<T> =>
     call.then(
-      (answer) => {
+      (result) => {
         reasons.clear();
-        return answer;
+        return result;
       },
       (error: unknown) => {
-        throw explainedError(error, reasons, entrance);
+        throw explainError(error, reasons, entrance);
       },
     );
   return {
-    execute: (command, call) => explained(client.execute(command, call)),
-    query: (query, call) => explained(client.query(query, call)),
+    execute: (command, call) => withExplanation(client.execute(command, call)),
+    query: (query, call) => withExplanation(client.query(query, call)),
     watch: (query, call) => client.watch(query, call),
     stop: () => client.stop(),
   };
@@ -71,21 +71,21 @@ function portOf({ servers, cluster = 'main', token, tls, plainTextBeyondLoopback
   }
 }
 
-function explainedError(
+function explainError(
   error: unknown,
   reasons: ReadonlyMap<string, string>,
   { servers }: Entrance,
 ): unknown {
   // A different state machine, such as the key-value store, responds in another encoding.
   if (error instanceof SyntaxError) {
-    const line = `the cluster at ${servers.join()} runs no jobs: use one from "mapreduce serve"`;
-    return new JobRefused(line, { cause: error });
+    const message = `the cluster at ${servers.join()} runs no jobs: use one from "mapreduce serve"`;
+    return new JobRefused(message, { cause: error });
   }
   if (!(error instanceof RaftError) || error.code !== 'RAFT_TIMEOUT') return error;
   if (reasons.size === 0) return error;
-  const why = [...reasons]
+  const details = [...reasons]
     .map(([server, reason]) => `${server}: ${reason.replace('; trying the next server', '')}`)
     .join('; ');
-  const message = `cannot reach the cluster: ${why}`;
+  const message = `cannot reach the cluster: ${details}`;
   return new RaftError(error.code, error.outcome, message, { cause: error });
 }

@@ -18,24 +18,24 @@ const formats: Readonly<Record<string, string>> = {
 };
 
 /** The URLs that have been checked, and given a load hook if needed. */
-const readable = new Set<string>();
+const preparedUrls = new Set<string>();
 
 /** Returns the module's exports. Rejects like `import`. */
 export async function importModule(file: string): Promise<Readonly<Record<string, unknown>>> {
   const { href } = pathToFileURL(file);
-  if (!readable.has(href)) makeReadable(file, href);
-  readable.add(href);
+  if (!preparedUrls.has(href)) registerHookIfNeeded(file, href);
+  preparedUrls.add(href);
   return (await import(href)) as Record<string, unknown>;
 }
 
-function makeReadable(file: string, href: string): void {
+function registerHookIfNeeded(file: string, href: string): void {
   const extension = path.extname(file);
-  const usual = extension.toLowerCase();
-  if (extension === usual && !isUtf16(file)) return;
+  const lowerCaseExtension = extension.toLowerCase();
+  if (extension === lowerCaseExtension && !isUtf16(file)) return;
   const bytes = readFileSync(file);
   const source = new TextDecoder(markedEncoding(bytes)).decode(bytes);
   const isModule = /^\s*(?:import|export)\b/mu.test(source);
-  const format = formats[usual] ?? (isModule ? 'module' : 'commonjs');
+  const format = formats[lowerCaseExtension] ?? (isModule ? 'module' : 'commonjs');
   register(hookFor(href, { format, source, shortCircuit: true }));
 }
 
@@ -51,8 +51,8 @@ function isUtf16(file: string): boolean {
 }
 
 /** Returns a loader module that yields `loadResult` for one URL and delegates all others. */
-function hookFor(href: string, answer: object): string {
+function hookFor(href: string, loadResult: object): string {
   const program = `export const load = (url, context, next) =>
-    url === ${JSON.stringify(href)} ? ${JSON.stringify(answer)} : next(url, context);`;
+    url === ${JSON.stringify(href)} ? ${JSON.stringify(loadResult)} : next(url, context);`;
   return `data:text/javascript,${encodeURIComponent(program)}`;
 }

@@ -16,7 +16,7 @@ import { eventually } from '../../../properties/support/eventually.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { clearOutFolder, makeJobFolder, removeJobFolder } from './nodeJobFolders.js';
-import { ownerOf } from './nodeJobOwner.js';
+import { readJobOwner } from './nodeJobOwner.js';
 
 let outFolder: string;
 beforeEach(() => {
@@ -27,16 +27,16 @@ afterEach(() => rmSync(outFolder, { recursive: true, force: true }));
 const folderOf = (name: string) => new JobFolder(outFolder, name);
 
 /** Creates a job folder whose owner record is this process's, with the given overrides. */
-function owned(name: string, differences: object): string {
+function createOwnedFolder(name: string, overrides: object): string {
   const folder = folderOf(name);
   makeJobFolder(folder, true);
-  const owner = { ...ownerOf(folder.path), ...differences };
+  const owner = { ...readJobOwner(folder.path), ...overrides };
   writeFileSync(`${folder.path}/owner`, JSON.stringify(owner));
   return folder.path;
 }
 
 /** Returns the pid of a process that has exited. */
-async function goneProcess(): Promise<number> {
+async function exitedPid(): Promise<number> {
   const child = spawn(process.execPath, ['--version'], { stdio: 'ignore' });
   await once(child, 'exit');
   return child.pid!;
@@ -90,8 +90,8 @@ describe('an existing folder in the output folder', () => {
   });
 
   it('is removed and reported if its owner has exited', async () => {
-    const pid = await goneProcess();
-    const folder = owned('old', { pid });
+    const pid = await exitedPid();
+    const folder = createOwnedFolder('old', { pid });
     expect(clearOutFolder(outFolder)).toEqual([
       `removed ${folder}: its owner, process ${pid}, has exited`,
     ]);
@@ -101,7 +101,7 @@ describe('an existing folder in the output folder', () => {
   it.runIf(process.platform === 'linux')(
     'is removed if the pid of its owner has been reused',
     () => {
-      owned('old', { begun: '1' });
+      createOwnedFolder('old', { begun: '1' });
       expect(clearOutFolder(outFolder)).toHaveLength(1);
       expect(readdirSync(outFolder)).toEqual([]);
     },
@@ -111,13 +111,13 @@ describe('an existing folder in the output folder', () => {
     // The shell execs a program that never reaps the child.
     const parent = spawn('sh', ['-c', 'sleep 0 & echo $!; exec sleep 60']);
     const [pid] = (await once(parent.stdout, 'data')) as [Buffer];
-    const number = Number(String(pid));
+    const zombiePid = Number(String(pid));
     await eventually(() => {
-      expect(readFileSync(`/proc/${number}/stat`, 'utf8')).toContain(') Z ');
+      expect(readFileSync(`/proc/${zombiePid}/stat`, 'utf8')).toContain(') Z ');
     });
-    const stat = readFileSync(`/proc/${number}/stat`, 'utf8');
+    const stat = readFileSync(`/proc/${zombiePid}/stat`, 'utf8');
     const begun = stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
-    owned('old', { pid: number, begun });
+    createOwnedFolder('old', { pid: zombiePid, begun });
     expect(clearOutFolder(outFolder)).toHaveLength(1);
     parent.kill('SIGKILL');
     await once(parent, 'exit');
@@ -130,10 +130,10 @@ describe('an existing folder in the output folder', () => {
   });
 
   it.each<[string, () => string | Promise<string>]>([
-    ['its owner is running', () => owned('other', {})],
+    ['its owner is running', () => createOwnedFolder('other', {})],
     [
       'its owner is on another machine',
-      async () => owned('other', { machine: 'elsewhere', pid: await goneProcess() }),
+      async () => createOwnedFolder('other', { machine: 'elsewhere', pid: await exitedPid() }),
     ],
     [
       'it has no owner record',
@@ -142,9 +142,9 @@ describe('an existing folder in the output folder', () => {
         return folderOf('other').path;
       },
     ],
-    ['its owner record is invalid', () => owned('other', { pid: 'one' })],
-  ])('stays and blocks a new job if %s', async (_, make) => {
-    const folder = await make();
+    ['its owner record is invalid', () => createOwnedFolder('other', { pid: 'one' })],
+  ])('stays and blocks a new job if %s', async (_, createFolder) => {
+    const folder = await createFolder();
     expect(() => clearOutFolder(outFolder)).toThrow(JobRefused);
     expect(() => clearOutFolder(outFolder)).toThrow(folder);
     expect(existsSync(folder)).toBe(true);

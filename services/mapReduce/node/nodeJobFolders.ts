@@ -6,18 +6,18 @@
  */
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import path from 'node:path';
-import { JobFolder, jobFolderStart } from '../job/jobFolder.js';
+import { JobFolder, jobFolderPrefix } from '../job/jobFolder.js';
 import type { JobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
-import { claimJobFolder, isCertainlyGone, type JobOwner, ownerOf } from './nodeJobOwner.js';
+import { claimJobFolder, isCertainlyGone, type JobOwner, readJobOwner } from './nodeJobOwner.js';
 
 /** The name suffix of a folder that is being removed. */
-const goneEnd = '.gone';
+const removalSuffix = '.gone';
 
 /** Creates a job's folder. `isLocal` marks the job as living only as long as this process. */
-export function makeJobFolder({ path: folder }: JobFolder, isOwn: boolean): void {
+export function makeJobFolder({ path: folder }: JobFolder, isLocal: boolean): void {
   makeFolder(folder);
-  if (isOwn) claimJobFolder(folder);
+  if (isLocal) claimJobFolder(folder);
 }
 
 /** Creates one level at a time: a recursive `mkdir` hangs on some file systems. */
@@ -31,12 +31,12 @@ function makeFolder(folder: string): void {
 export function removeJobFolder({ outFolder }: Pick<JobPlan, 'outFolder'>, name: string): void {
   const { path: folder } = new JobFolder(outFolder, name);
   try {
-    renameSync(folder, `${folder}${goneEnd}`);
+    renameSync(folder, `${folder}${removalSuffix}`);
   } catch {
     // Another process removed it first, or this file system cannot rename it.
     remove(folder);
   }
-  remove(`${folder}${goneEnd}`);
+  remove(`${folder}${removalSuffix}`);
 }
 
 /** Like {@link removeJobFolder}, but ignores errors. */
@@ -50,11 +50,11 @@ export function discardJobFolder(plan: Pick<JobPlan, 'outFolder'>, name: string)
 
 /** Retries, because writes that were in flight during the rename may still create files. */
 function remove(folder: string): void {
-  for (let left = 3; ; left--) {
+  for (let retriesLeft = 3; ; retriesLeft--) {
     try {
       return rmSync(folder, { recursive: true, force: true, maxRetries: 2 });
     } catch (error) {
-      if (left === 0 || (error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error;
+      if (retriesLeft === 0 || (error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error;
     }
   }
 }
@@ -65,14 +65,14 @@ function remove(folder: string): void {
  */
 export function clearOutFolder(outFolder: string, ownName?: string): string[] {
   const cleared: string[] = [];
-  for (const name of namesIn(outFolder)) {
-    if (!name.startsWith(jobFolderStart) || name === `${jobFolderStart}${ownName}`) continue;
+  for (const name of listFolder(outFolder)) {
+    if (!name.startsWith(jobFolderPrefix) || name === `${jobFolderPrefix}${ownName}`) continue;
     const folder = path.join(outFolder, name);
-    const owner = ownerOf(folder);
-    if (name.endsWith(goneEnd)) removeIfPossible(folder);
-    else if (owner === undefined || !isCertainlyGone(owner)) throw occupied(folder, owner);
+    const owner = readJobOwner(folder);
+    if (name.endsWith(removalSuffix)) removeIfPossible(folder);
+    else if (owner === undefined || !isCertainlyGone(owner)) throw occupiedError(folder, owner);
     else {
-      removeJobFolder({ outFolder }, name.slice(jobFolderStart.length));
+      removeJobFolder({ outFolder }, name.slice(jobFolderPrefix.length));
       cleared.push(`removed ${folder}: its owner, process ${owner.pid}, has exited`);
     }
   }
@@ -81,20 +81,20 @@ export function clearOutFolder(outFolder: string, ownName?: string): string[] {
 
 /** The names of the jobs that have a folder in `outFolder`. */
 export function jobsWithFolders(outFolder: string): string[] {
-  const names = namesIn(outFolder).filter((name) => name.startsWith(jobFolderStart));
-  return names.map((name) => name.slice(jobFolderStart.length)).filter(isJobName);
+  const names = listFolder(outFolder).filter((name) => name.startsWith(jobFolderPrefix));
+  return names.map((name) => name.slice(jobFolderPrefix.length)).filter(isJobName);
 }
 
 function isJobName(name: string): boolean {
   return /^[\da-f]{12}$/u.test(name);
 }
 
-function occupied(folder: string, owner: JobOwner | undefined): JobRefused {
+function occupiedError(folder: string, owner: JobOwner | undefined): JobRefused {
   const [host] = owner?.machine.split(' ') ?? [];
-  const whose = owner === undefined ? 'another job' : `process ${owner.pid} on ${host}`;
+  const ownerName = owner === undefined ? 'another job' : `process ${owner.pid} on ${host}`;
   const remedy = 'wait for it to end, or choose another folder (--out)';
   return new JobRefused(
-    `${folder} belongs to ${whose}: ${remedy}; remove the folder if that job is dead`,
+    `${folder} belongs to ${ownerName}: ${remedy}; remove the folder if that job is dead`,
   );
 }
 
@@ -108,7 +108,7 @@ function removeIfPossible(folder: string): void {
 }
 
 /** Lists a folder, or returns an empty list if it cannot be read. */
-export function namesIn(folder: string): string[] {
+export function listFolder(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch {

@@ -5,7 +5,7 @@
 import { readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 
-const ownerName = 'owner';
+const ownerFileName = 'owner';
 
 export interface JobOwner {
   /** The host name, boot id and pid namespace in which `pid` is meaningful. */
@@ -17,15 +17,19 @@ export interface JobOwner {
 
 /** Records this process as the owner of a job's folder. */
 export function claimJobFolder(folder: string): void {
-  const owner: JobOwner = { machine: machine(), pid: process.pid, begun: begunOf(process.pid) };
-  writeFileSync(`${folder}/${ownerName}`, `${JSON.stringify(owner)}\n`);
+  const owner: JobOwner = {
+    machine: machineIdentity(),
+    pid: process.pid,
+    begun: startTimeOf(process.pid),
+  };
+  writeFileSync(`${folder}/${ownerFileName}`, `${JSON.stringify(owner)}\n`);
 }
 
 /** Returns the owner of a job's folder, or undefined if there is no valid record. */
-export function ownerOf(folder: string): JobOwner | undefined {
+export function readJobOwner(folder: string): JobOwner | undefined {
   try {
     const { machine, pid, begun } = JSON.parse(
-      readFileSync(`${folder}/${ownerName}`, 'utf8'),
+      readFileSync(`${folder}/${ownerFileName}`, 'utf8'),
     ) as JobOwner;
     const isOwner = typeof machine === 'string' && Number.isSafeInteger(pid) && pid > 0;
     return isOwner && typeof begun === 'string' ? { machine, pid, begun } : undefined;
@@ -35,12 +39,12 @@ export function ownerOf(folder: string): JobOwner | undefined {
 }
 
 /** Whether the owner has certainly exited. In case of doubt it counts as running. */
-export function isCertainlyGone({ machine: where, pid, begun }: JobOwner): boolean {
-  if (where !== machine()) return false;
+export function isCertainlyGone({ machine: ownerMachine, pid, begun }: JobOwner): boolean {
+  if (ownerMachine !== machineIdentity()) return false;
   if (!isRunning(pid)) return true;
-  const now = begunOf(pid);
+  const currentStartTime = startTimeOf(pid);
   // A different start time means that the pid has been reused.
-  return begun !== '' && now !== '' && begun !== now;
+  return begun !== '' && currentStartTime !== '' && begun !== currentStartTime;
 }
 
 /** Whether a process of any user has this pid and is not a zombie. */
@@ -54,25 +58,25 @@ function isRunning(pid: number): boolean {
 }
 
 /** Identifies the host, the boot and the pid namespace, which differs between containers. */
-function machine(): string {
-  const boot = told(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
-  return [hostname(), boot, told(() => readlinkSync('/proc/self/ns/pid'))].join(' ').trim();
+function machineIdentity(): string {
+  const boot = readOrEmpty(() => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
+  return [hostname(), boot, readOrEmpty(() => readlinkSync('/proc/self/ns/pid'))].join(' ').trim();
 }
 
-function begunOf(pid: number): string {
+function startTimeOf(pid: number): string {
   return statusFields(pid)[19] ?? '';
 }
 
 /** The fields of Linux's `/proc/<pid>/stat`, starting with the state after the command name. */
 function statusFields(pid: number): readonly string[] {
-  const text = told(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  const text = readOrEmpty(() => readFileSync(`/proc/${pid}/stat`, 'utf8'));
   return text.slice(text.lastIndexOf(')') + 2).split(' ');
 }
 
 /** Returns an empty string on errors, because only Linux has `/proc`. */
-function told(ask: () => string): string {
+function readOrEmpty(read: () => string): string {
   try {
-    return ask();
+    return read();
   } catch {
     return '';
   }

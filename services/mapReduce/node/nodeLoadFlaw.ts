@@ -6,27 +6,27 @@
 import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
-import { reasonOf } from '../job/assignment.js';
+import { errorMessageOf } from '../job/assignment.js';
 import { inheritedFlags } from './nodeInheritedFlags.js';
-import { pathOf, placed } from './nodeThrownPlace.js';
+import { modulePath, placed } from './nodeThrownPlace.js';
 
 /** Timeout for the child process, in ms. After it, the location stays unknown. */
-const patienceMs = 20_000;
+const timeoutMs = 20_000;
 
 /** Describes in one line why a module cannot be loaded, with the source location if known. */
 export function loadFlaw(file: string, cause: unknown): string {
-  const known = placed(cause);
-  if (known !== cause || !(cause instanceof SyntaxError)) return reasonOf(known);
-  const place = syntaxPlace(pathToFileURL(file).href);
-  return place === undefined ? cause.message : `${cause.message} (${place})`;
+  const located = placed(cause);
+  if (located !== cause || !(cause instanceof SyntaxError)) return errorMessageOf(located);
+  const location = syntaxErrorLocation(pathToFileURL(file).href);
+  return location === undefined ? cause.message : `${cause.message} (${location})`;
 }
 
 /** Returns the file and line of the syntax error, if Node reports them. */
-function syntaxPlace(url: string): string | undefined {
+function syntaxErrorLocation(url: string): string | undefined {
   const program = `await import(${JSON.stringify(url)})`;
   const flags = [...inheritedFlags(process.execArgv), '--input-type=module', '-e', program];
-  const options = { encoding: 'utf8', timeout: patienceMs } as const;
+  const options = { encoding: 'utf8', timeout: timeoutMs } as const;
   const { stderr } = spawnSync(process.execPath, flags, options);
   const [, file, line] = /^((?:file:|\/|[a-z]:\\).*):(\d+)$/imu.exec(stderr) ?? [];
-  return file === undefined ? undefined : `${pathOf(file)}:${line}`;
+  return file === undefined ? undefined : `${modulePath(file)}:${line}`;
 }

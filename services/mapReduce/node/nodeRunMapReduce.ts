@@ -13,9 +13,9 @@ import { jobAt, mapReduceMachines } from '../mapReduceMachines.js';
 import { watchState } from '../watchState.js';
 import { connectTo, type Entrance, type JobsConnection } from './nodeEntrance.js';
 import { discardJobFolder } from './nodeJobFolders.js';
-import { assertWorkers, runWorkersAt } from './nodeRunWorkers.js';
-import { type JobRequest, planOf, submit } from './nodeSubmit.js';
-import { ownWorkers } from './nodeWorkerCount.js';
+import { assertWorkerCount, runWorkersAt } from './nodeRunWorkers.js';
+import { createJobPlan, type JobRequest, submit } from './nodeSubmit.js';
+import { defaultWorkerCount } from './nodeWorkerCount.js';
 
 /** The interval of progress reports while nothing changes, in ms. */
 const tickMs = 1_000;
@@ -107,14 +107,14 @@ export async function startMapReduce(options: MapReduceOptions): Promise<MapRedu
   const { cluster, onCleared, signal } = options;
   signal?.throwIfAborted();
   const workers = workerCount(options);
-  const plan = await planOf(options, signal);
-  if (cluster !== undefined) assertShared(plan);
+  const plan = await createJobPlan(options, signal);
+  if (cluster !== undefined) assertSharedInput(plan);
   const isNewFolder = !existsSync(plan.outFolder);
-  const connection = cluster === undefined ? await ownCluster() : connectTo(cluster);
+  const connection = cluster === undefined ? await createLocalCluster() : connectTo(cluster);
   try {
-    const isOwn = cluster === undefined;
-    const job = await submit(connection, plan, { isOwn, onCleared, signal });
-    return new Run({ ...options, workers, plan, job, connection, isOwn, isNewFolder });
+    const isLocal = cluster === undefined;
+    const job = await submit(connection, plan, { isLocal, onCleared, signal });
+    return new Run({ ...options, workers, plan, job, connection, isLocal, isNewFolder });
   } catch (error) {
     if (isNewFolder) removeEmpty(plan.outFolder);
     await connection.stop();
@@ -124,22 +124,24 @@ export async function startMapReduce(options: MapReduceOptions): Promise<MapRedu
 }
 
 /** Rejects piped input, whose temporary file the cluster's workers cannot read. */
-function assertShared({ files }: JobPlan): void {
-  const own = files.flatMap((file) => file.parts ?? [file]).find(({ path }) => path !== undefined);
-  if (own === undefined) return;
+function assertSharedInput({ files }: JobPlan): void {
+  const localFile = files
+    .flatMap((file) => file.parts ?? [file])
+    .find(({ path }) => path !== undefined);
+  if (localFile === undefined) return;
   const remedy = 'write it to a file that all workers of the cluster see';
-  throw new JobRefused(`the input ${own.name} is only readable on this machine: ${remedy}`);
+  throw new JobRefused(`the input ${localFile.name} is only readable on this machine: ${remedy}`);
 }
 
 /** Creates an in-memory coordinator in this process, for one job. */
-function ownCluster(): Promise<Cluster<any, any, any, any>> {
+function createLocalCluster(): Promise<Cluster<any, any, any, any>> {
   return createCluster({ servers: 1, stateMachine: mapReduceMachines });
 }
 
 function workerCount({ cluster, workers }: MapReduceOptions): number {
-  const count = workers ?? (cluster === undefined ? ownWorkers() : 0);
+  const count = workers ?? (cluster === undefined ? defaultWorkerCount() : 0);
   // Without a cluster there are no other workers, so at least one is needed.
-  assertWorkers(count, cluster === undefined ? 1 : 0);
+  assertWorkerCount(count, cluster === undefined ? 1 : 0);
   return count;
 }
 
@@ -152,13 +154,13 @@ function removeEmpty(folder: string): void {
   }
 }
 
-interface Parts extends MapReduceOptions {
+interface RunContext extends MapReduceOptions {
   readonly workers: number;
   readonly plan: JobPlan;
   readonly job: string;
   readonly connection: JobsConnection;
   /** Whether the coordinator runs in this process. */
-  readonly isOwn: boolean;
+  readonly isLocal: boolean;
   readonly isNewFolder: boolean;
 }
 
@@ -166,21 +168,21 @@ class Run implements MapReduceRun {
   readonly job: string;
   readonly plan: JobPlan;
   readonly ended: Promise<MapReduceResult>;
-  readonly #parts: Parts;
+  readonly #context: RunContext;
   readonly #workers = new AbortController();
   #end: (snapshot: JobSnapshot | undefined) => void = () => {};
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    this.job = parts.job;
-    this.plan = parts.plan;
+  constructor(context: RunContext) {
+    this.#context = context;
+    this.job = context.job;
+    this.plan = context.plan;
     this.ended = this.#run();
     // A caller that detaches never awaits `ended`, so avoid an unhandled rejection.
     this.ended.catch(() => {});
   }
 
   cancel(): void {
-    const { connection, job } = this.#parts;
+    const { connection, job } = this.#context;
     // If the request fails, `ended` stays pending and the caller may cancel again.
     jobAt(connection, job)
       .execute({ type: 'cancel' })
@@ -193,27 +195,27 @@ class Run implements MapReduceRun {
   }
 
   async #run(): Promise<MapReduceResult> {
-    const { connection, workers, memoryBytes } = this.#parts;
-    const watched = this.#watched();
+    const { connection, workers, memoryBytes } = this.#context;
+    const watch = this.#watch();
     const { signal } = this.#workers;
     const working = runWorkersAt(connection, { workers, memoryBytes, signal });
-    let last: JobSnapshot | undefined;
+    let finalSnapshot: JobSnapshot | undefined;
     try {
       // The workers end before the job only if they fail.
-      last = await Promise.race([watched.ended, working.then(() => undefined)]);
-      return this.#result(last);
+      finalSnapshot = await Promise.race([watch.ended, working.then(() => undefined)]);
+      return this.#result(finalSnapshot);
     } finally {
-      watched.stop();
+      watch.stop();
       this.#workers.abort();
       await working.catch(() => {});
-      this.#clean(last);
+      this.#cleanUp(finalSnapshot);
       await connection.stop();
     }
   }
 
   /** Reports progress. `ended` resolves with the final snapshot, or undefined after `leave`. */
-  #watched() {
-    const { connection, job, onProgress = () => {} } = this.#parts;
+  #watch() {
+    const { connection, job, onProgress = () => {} } = this.#context;
     let latest: JobSnapshot | undefined;
     const show = (): void => {
       if (latest !== undefined) onProgress(jobProgress(latest, Date.now()));
@@ -221,16 +223,16 @@ class Run implements MapReduceRun {
     let unwatch = (): void => {};
     const ended = new Promise<JobSnapshot | undefined>((resolve, reject) => {
       this.#end = resolve;
-      const take = (snapshot: JobSnapshot): void => {
+      const onSnapshot = (snapshot: JobSnapshot): void => {
         latest = snapshot;
         show();
         if (snapshot.status !== 'active') resolve(snapshot);
       };
-      unwatch = watchState(jobAt(connection, job), take, reject);
+      unwatch = watchState(jobAt(connection, job), onSnapshot, reject);
     });
-    const ticking = setInterval(show, tickMs);
+    const ticker = setInterval(show, tickMs);
     const stop = (): void => {
-      clearInterval(ticking);
+      clearInterval(ticker);
       unwatch();
     };
     return { ended, stop };
@@ -243,15 +245,18 @@ class Run implements MapReduceRun {
     if (progress.state === 'failed') throw new JobFailed(progress.failure ?? 'unknown reason');
     if (progress.state !== 'done') throw new JobCancelled();
     const folder = new JobFolder(plan.outFolder, job);
-    const outputs = Array.from({ length: plan.reduceCount }, (_, at) => folder.output(at));
+    const outputs = Array.from({ length: plan.reduceCount }, (_, partition) =>
+      folder.output(partition),
+    );
     const skipped = leftOut(snapshot.context);
     return { job, outputs, skipped, progress };
   }
 
   /** Removes temporary folders. A detached job still needs its folder. */
-  #clean(last: JobSnapshot | undefined): void {
-    const { plan, job, isOwn, isNewFolder } = this.#parts;
-    if (isOwn || (last !== undefined && last.value !== 'done')) discardJobFolder(plan, job);
+  #cleanUp(finalSnapshot: JobSnapshot | undefined): void {
+    const { plan, job, isLocal, isNewFolder } = this.#context;
+    if (isLocal || (finalSnapshot !== undefined && finalSnapshot.value !== 'done'))
+      discardJobFolder(plan, job);
     if (isNewFolder) removeEmpty(plan.outFolder);
   }
 }

@@ -7,17 +7,17 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ActorConnection } from '../../replicated/changes/follow.js';
 import type { Assignment } from '../job/assignment.js';
-import { JobEnds } from '../job/jobEnds.js';
+import { JobEndWatcher } from '../job/jobEnds.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { connectTo, type Entrance } from './nodeEntrance.js';
-import { work } from './nodeWorker.js';
+import { runWorkerLoop } from './nodeWorker.js';
 import { workersMax } from './nodeWorkerCount.js';
 import { takeWorkerProcess, type WorkerProcess } from './nodeWorkerProcess.js';
 
 /** The delay before a dead process is replaced, in ms. */
-const pauseMs = 100;
+const restartDelayMs = 100;
 /** The pool gives up after this many consecutive processes die during startup. */
-const stillbornMax = 5;
+const startupFailuresMax = 5;
 
 export interface RunWorkersOptions {
   readonly cluster: Entrance;
@@ -31,7 +31,7 @@ export interface RunWorkersOptions {
   readonly onLost?: ((reason: string) => void) | undefined;
 }
 
-type CrewOptions = Omit<RunWorkersOptions, 'cluster'>;
+type PoolOptions = Omit<RunWorkersOptions, 'cluster'>;
 
 /** Worker processes repeatedly died during startup. */
 export class WorkersFailed extends Error {
@@ -59,43 +59,43 @@ export async function runWorkers(options: RunWorkersOptions): Promise<void> {
 /** Like {@link runWorkers}, over an existing connection. */
 export async function runWorkersAt(
   connection: ActorConnection,
-  options: CrewOptions,
+  options: PoolOptions,
 ): Promise<void> {
-  assertWorkers(options.workers);
-  const crew = new Crew(connection, options);
-  const stop = (): void => crew.stop();
+  assertWorkerCount(options.workers);
+  const pool = new WorkerPool(connection, options);
+  const stop = (): void => pool.stop();
   options.signal.addEventListener('abort', stop);
   if (options.signal.aborted) stop();
-  const kept = Array.from({ length: options.workers }, () => crew.keepOne());
+  const workers = Array.from({ length: options.workers }, () => pool.superviseWorker());
   // Wait for the signal even with zero workers.
-  const all = [crew.stopped, ...kept];
+  const pending = [pool.stopped, ...workers];
   try {
-    await Promise.all(all);
+    await Promise.all(pending);
   } finally {
     stop();
     options.signal.removeEventListener('abort', stop);
-    await Promise.allSettled(all);
+    await Promise.allSettled(pending);
   }
 }
 
 /** Throws {@link JobRefused} for an invalid worker count. */
-export function assertWorkers(count: number, least = 0): void {
-  if (Number.isSafeInteger(count) && count >= least && count <= workersMax) return;
-  throw new JobRefused(`workers: give a whole number from ${least} to ${workersMax}, not ${count}`);
+export function assertWorkerCount(count: number, min = 0): void {
+  if (Number.isSafeInteger(count) && count >= min && count <= workersMax) return;
+  throw new JobRefused(`workers: give a whole number from ${min} to ${workersMax}, not ${count}`);
 }
 
-class Crew {
+class WorkerPool {
   readonly stopped: Promise<void>;
   readonly #connection: ActorConnection;
-  readonly #options: CrewOptions;
+  readonly #options: PoolOptions;
   readonly #stop = new AbortController();
-  readonly #ends: JobEnds;
-  #stillborn = 0;
+  readonly #jobEnds: JobEndWatcher;
+  #startupFailures = 0;
 
-  constructor(connection: ActorConnection, options: CrewOptions) {
+  constructor(connection: ActorConnection, options: PoolOptions) {
     this.#connection = connection;
     this.#options = options;
-    this.#ends = new JobEnds(connection);
+    this.#jobEnds = new JobEndWatcher(connection);
     // Every worker adds several abort listeners.
     setMaxListeners(0, this.#stop.signal);
     this.stopped = new Promise((resolve) => {
@@ -108,22 +108,22 @@ class Crew {
   }
 
   /** Runs one worker until the pool stops, replacing its process whenever that ends. */
-  async keepOne(): Promise<void> {
+  async superviseWorker(): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
       const process = takeWorkerProcess();
-      const end = (): void => process.end('it is no longer needed');
+      const end = (): void => process.kill('it is no longer needed');
       signal.addEventListener('abort', end);
       try {
-        if (await process.begun) await this.#work(process);
+        if (await process.started) await this.#work(process);
       } finally {
         end();
         signal.removeEventListener('abort', end);
         await process.ended;
       }
       if (signal.aborted) return;
-      this.#tellLost(await process.ended, await process.begun);
-      await pause(pauseMs, undefined, { signal }).catch(() => {});
+      this.#reportLost(await process.ended, await process.started);
+      await pause(restartDelayMs, undefined, { signal }).catch(() => {});
     }
   }
 
@@ -132,16 +132,16 @@ class Crew {
     const worker = randomUUID();
     let unlisten = (): void => {};
     try {
-      await work({
+      await runWorkerLoop({
         connection: this.#connection,
         worker,
         signal: this.#stop.signal,
-        leaving: process.gone,
+        leaving: process.endSignal,
         perform: (jobName) => (assignment) => this.#perform(process, jobName, assignment),
         onJob: (name) => {
           unlisten();
-          const end = (): void => process.end('its job has ended');
-          unlisten = name === undefined ? () => {} : this.#ends.listen(name, end);
+          const end = (): void => process.kill('its job has ended');
+          unlisten = name === undefined ? () => {} : this.#jobEnds.listen(name, end);
         },
       });
     } finally {
@@ -153,7 +153,7 @@ class Crew {
   async #perform(process: WorkerProcess, jobName: string, assignment: Assignment): Promise<void> {
     const { taskLimitMs } = assignment.plan;
     const reason = `one task reached the time limit of ${taskLimitMs} ms`;
-    const timer = setTimeout(() => process.end(reason), taskLimitMs);
+    const timer = setTimeout(() => process.kill(reason), taskLimitMs);
     const { memoryBytes: bytesMax } = this.#options;
     try {
       await process.perform({ jobName, bytesMax, assignment });
@@ -162,9 +162,9 @@ class Crew {
     }
   }
 
-  #tellLost(reason: string, hasBegun: boolean): void {
-    this.#stillborn = hasBegun ? 0 : this.#stillborn + 1;
+  #reportLost(reason: string, hasStarted: boolean): void {
+    this.#startupFailures = hasStarted ? 0 : this.#startupFailures + 1;
     this.#options.onLost?.(reason);
-    if (this.#stillborn >= stillbornMax) throw new WorkersFailed(reason);
+    if (this.#startupFailures >= startupFailuresMax) throw new WorkersFailed(reason);
   }
 }

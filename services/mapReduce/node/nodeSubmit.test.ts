@@ -9,10 +9,10 @@ import type { ActorConnection } from '../../replicated/changes/follow.js';
 import type { JobSnapshot } from '../job/job.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { boardAt, jobAt, mapReduceMachines } from '../mapReduceMachines.js';
-import { outputs } from '../outputs.fixture.js';
+import { readOutputs } from '../outputs.fixture.js';
 import { watchState } from '../watchState.js';
 import { cancelJob } from './nodeCancelJob.js';
-import { planOf, submit } from './nodeSubmit.js';
+import { createJobPlan, submit } from './nodeSubmit.js';
 import { runWorker } from './nodeWorker.js';
 
 const slow = fileURLToPath(new URL('../awkward/slow.fixture.js', import.meta.url));
@@ -31,8 +31,8 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const planned = (parameters = {}) =>
-  planOf({
+const createPlan = (parameters = {}) =>
+  createJobPlan({
     app: slow,
     parameters: { ms: '0', ...parameters },
     files: [path.join(folder, 'words')],
@@ -41,7 +41,7 @@ const planned = (parameters = {}) =>
   });
 
 /** A connection to the cluster that rejects events of the given type. */
-function refusing(type: string): ActorConnection {
+function rejectingConnection(type: string): ActorConnection {
   return {
     execute(command, options) {
       const { event } = command as { event: object };
@@ -57,16 +57,16 @@ const jobs = async () => (await boardAt(cluster).read()).context.jobs;
 
 describe('a job that is submitted', () => {
   it('is on the board, and has a folder', async () => {
-    const name = await submit(cluster, await planned());
+    const name = await submit(cluster, await createPlan());
     expect(await jobs()).toEqual([name]);
     expect(readdirSync(out)).toEqual([`.mapreduce-${name}`]);
   });
 
   it('keeps another job out of its output folder', async () => {
-    const both = await Promise.all([planned(), planned()]);
+    const both = await Promise.all([createPlan(), createPlan()]);
     const ended = await Promise.allSettled(both.map((plan) => submit(cluster, plan)));
-    const refused = ended.filter(({ status }) => status === 'rejected');
-    expect(refused.map((one) => (one as PromiseRejectedResult).reason)).toEqual([
+    const rejected = ended.filter(({ status }) => status === 'rejected');
+    expect(rejected.map((result) => (result as PromiseRejectedResult).reason)).toEqual([
       expect.any(JobRefused),
     ]);
     expect(readdirSync(out)).toHaveLength(1);
@@ -74,10 +74,10 @@ describe('a job that is submitted', () => {
   });
 
   it('removes the folder of a job that has ended on the cluster', async () => {
-    const before = await submit(cluster, await planned());
+    const before = await submit(cluster, await createPlan());
     await jobAt(cluster, before).execute({ type: 'cancel' });
     const onCleared = vi.fn();
-    const name = await submit(cluster, await planned(), { onCleared });
+    const name = await submit(cluster, await createPlan(), { onCleared });
     expect(readdirSync(out)).toEqual([`.mapreduce-${name}`]);
     expect(onCleared.mock.calls).toEqual([
       [`removed ${out}/.mapreduce-${before}: its job is cancelled`],
@@ -85,28 +85,28 @@ describe('a job that is submitted', () => {
   });
 
   it('leaves nothing behind if submitting or posting fails', async () => {
-    const plan = await planned();
-    await expect(submit(refusing('submit'), plan)).rejects.toThrow('not now');
-    await expect(submit(refusing('post'), plan)).rejects.toThrow('not now');
+    const plan = await createPlan();
+    await expect(submit(rejectingConnection('submit'), plan)).rejects.toThrow('not now');
+    await expect(submit(rejectingConnection('post'), plan)).rejects.toThrow('not now');
     expect(readdirSync(out)).toEqual([]);
     expect(await jobs()).toEqual([]);
   });
 
   it('leaves nothing behind if aborted', async () => {
     const signal = AbortSignal.abort(new Error('given up'));
-    await expect(submit(cluster, await planned(), { signal })).rejects.toThrow('given up');
+    await expect(submit(cluster, await createPlan(), { signal })).rejects.toThrow('given up');
     expect(readdirSync(out)).toEqual([]);
     expect(await jobs()).toEqual([]);
   });
 
   it('is done by a worker in this process', async () => {
-    const name = await submit(cluster, await planned());
+    const name = await submit(cluster, await createPlan());
     const stop = new AbortController();
     const working = runWorker({ connection: cluster, signal: stop.signal });
-    await over(name);
+    await waitForEnd(name);
     stop.abort();
     await working;
-    expect(outputs(out)).toEqual(['a 2', 'b 1']);
+    expect(readOutputs(out)).toEqual(['a 2', 'b 1']);
     expect(readdirSync(out)).toHaveLength(2);
   });
 });
@@ -125,11 +125,11 @@ describe('an app that throws', () => {
       `export const reduce = () => { ${reduce} };`,
     ];
     writeFileSync(app, lines.join('\n'));
-    const plan = await planOf({ app, files: [path.join(folder, 'words')], outFolder: out });
+    const plan = await createJobPlan({ app, files: [path.join(folder, 'words')], outFolder: out });
     const name = await submit(cluster, { ...plan, attemptsMax: 1 });
     const stop = new AbortController();
     const working = runWorker({ connection: cluster, signal: stop.signal });
-    await over(name);
+    await waitForEnd(name);
     stop.abort();
     await working;
     const { failure } = (await jobAt(cluster, name).read()).context;
@@ -139,13 +139,16 @@ describe('an app that throws', () => {
 
 describe('a job whose only task is already running', () => {
   /** Runs a worker for two jobs. Another worker holds the first job's only task. */
-  const workedOn = async (taskTimeoutMs: number, run: (first: string, next: string) => unknown) => {
-    const first = await submit(cluster, { ...(await planned()), taskTimeoutMs });
+  const withTwoJobs = async (
+    taskTimeoutMs: number,
+    run: (first: string, next: string) => unknown,
+  ) => {
+    const first = await submit(cluster, { ...(await createPlan()), taskTimeoutMs });
     await jobAt(cluster, first).execute({ type: 'ask', worker: 'endless' });
     const isLate = taskTimeoutMs === 1;
-    await becomes(first, ({ context }) => context.attempts[0]!.isLate === isLate);
+    await waitForJob(first, ({ context }) => context.attempts[0]!.isLate === isLate);
     const next = await submit(cluster, {
-      ...(await planned()),
+      ...(await createPlan()),
       outFolder: path.join(folder, 'other'),
     });
     const stop = new AbortController();
@@ -156,15 +159,15 @@ describe('a job whose only task is already running', () => {
   };
 
   it('does not keep workers from the next job', async () => {
-    await workedOn(60_000, (_, next) => over(next));
-    expect(outputs(path.join(folder, 'other'))).toEqual(['a 2', 'b 1']);
+    await withTwoJobs(60_000, (_, next) => waitForEnd(next));
+    expect(readOutputs(path.join(folder, 'other'))).toEqual(['a 2', 'b 1']);
   });
 
   it('is retried after the next job if that task has timed out', async () => {
     const endedMs: number[] = [];
-    await workedOn(1, async (...names) => {
+    await withTwoJobs(1, async (...names) => {
       for (const name of names) {
-        await over(name);
+        await waitForEnd(name);
         endedMs.push((await jobAt(cluster, name).read()).context.endedMs);
       }
     });
@@ -173,14 +176,14 @@ describe('a job whose only task is already running', () => {
 });
 
 /** Resolves when a job has ended. */
-function over(name: string): Promise<void> {
-  return becomes(name, ({ status }) => status !== 'active');
+function waitForEnd(name: string): Promise<void> {
+  return waitForJob(name, ({ status }) => status !== 'active');
 }
 
-function becomes(name: string, isSo: (snapshot: JobSnapshot) => boolean): Promise<void> {
+function waitForJob(name: string, predicate: (snapshot: JobSnapshot) => boolean): Promise<void> {
   return new Promise((resolve) => {
     const unwatch = watchState(jobAt(cluster, name), (snapshot) => {
-      if (!isSo(snapshot)) return;
+      if (!predicate(snapshot)) return;
       queueMicrotask(() => unwatch());
       resolve();
     });
@@ -189,7 +192,7 @@ function becomes(name: string, isSo: (snapshot: JobSnapshot) => boolean): Promis
 
 describe('cancelling a job', () => {
   it('removes it from the board and deletes its folder, idempotently', async () => {
-    const name = await submit(cluster, await planned());
+    const name = await submit(cluster, await createPlan());
     await cancelJob(cluster, name);
     expect((await jobAt(cluster, name).read()).value).toBe('cancelled');
     expect(await jobs()).toEqual([]);
@@ -202,14 +205,14 @@ describe('cancelling a job', () => {
   });
 
   it('is rejected for a completed job', async () => {
-    const name = await submit(cluster, await planned());
+    const name = await submit(cluster, await createPlan());
     const stop = new AbortController();
     const working = runWorker({ connection: cluster, signal: stop.signal });
-    await over(name);
+    await waitForEnd(name);
     await expect(cancelJob(cluster, name)).rejects.toThrow(`job ${name} is done`);
     stop.abort();
     await working;
-    expect(outputs(out)).toEqual(['a 2', 'b 1']);
+    expect(readOutputs(out)).toEqual(['a 2', 'b 1']);
   });
 });
 
@@ -221,24 +224,28 @@ describe('a plan', () => {
     ['an input that is not there', { files: ['none'] }, 'the input none cannot be read'],
     ['an unknown encoding', { encoding: 'latin0' }, 'latin0 is not known'],
     ['a separator with a line break', { separator: '\n' }, 'without line breaks'],
-  ])('with %s is rejected', async (_, wrong, line) => {
+  ])('with %s is rejected', async (_, overrides, message) => {
     const words = path.join(folder, 'words');
-    const request = { app: slow, files: [words], outFolder: out, ...wrong };
-    const refused = await planOf(request).catch((error: unknown) => error);
-    expect(refused).toBeInstanceOf(JobRefused);
-    expect(String(refused)).toContain(line);
+    const request = { app: slow, files: [words], outFolder: out, ...overrides };
+    const rejected = await createJobPlan(request).catch((error: unknown) => error);
+    expect(rejected).toBeInstanceOf(JobRefused);
+    expect(String(rejected)).toContain(message);
   });
 
   it('is rejected if the output folder contains any output file', async () => {
     mkdirSync(out);
     for (const name of ['mr-out-of-order', 'mr-out-7']) writeFileSync(path.join(out, name), '');
-    await expect(planned()).rejects.toThrow(/mr-out-7 exists already/u);
+    await expect(createPlan()).rejects.toThrow(/mr-out-7 exists already/u);
     rmSync(path.join(out, 'mr-out-7'));
-    expect(await planned()).toMatchObject({ reduceCount: 2 });
+    expect(await createPlan()).toMatchObject({ reduceCount: 2 });
   });
 
   it('contains no extra fields of the request', async () => {
-    const request = { ...(await planned()), files: [path.join(folder, 'words')], token: 'secret' };
-    expect(await planOf(request)).not.toHaveProperty('token');
+    const request = {
+      ...(await createPlan()),
+      files: [path.join(folder, 'words')],
+      token: 'secret',
+    };
+    expect(await createJobPlan(request)).not.toHaveProperty('token');
   });
 });

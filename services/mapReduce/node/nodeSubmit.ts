@@ -6,20 +6,20 @@ import path from 'node:path';
 import { isEncoding } from '../../../actors/textEncoding.js';
 import type { ActorConnection } from '../../replicated/changes/follow.js';
 import type { Parameters } from '../app.js';
-import { inputFiles } from '../input/nodeInputFiles.js';
+import { resolveInputFiles } from '../input/nodeInputFiles.js';
 import { isOutputName, JobFolder } from '../job/jobFolder.js';
-import { type JobPlan, planDefaults, planFlaw } from '../job/jobPlan.js';
+import { type JobPlan, planDefaults, validateJobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
 import {
   clearOutFolder,
   discardJobFolder,
   jobsWithFolders,
+  listFolder,
   makeJobFolder,
-  namesIn,
   removeJobFolder,
 } from './nodeJobFolders.js';
-import { loadApp, shippedApps } from './nodeLoadApp.js';
+import { builtInApps, loadApp } from './nodeLoadApp.js';
 
 /** A job as the user specifies it. Paths may be relative to the working directory. */
 export interface JobRequest
@@ -33,7 +33,7 @@ export interface JobRequest
 }
 
 /** The options that are copied from the request to the plan unchanged. */
-const parts = [
+const copiedOptions = [
   ...(Object.keys(planDefaults) as (keyof typeof planDefaults)[]),
   'separator',
   'encoding',
@@ -43,32 +43,32 @@ const parts = [
  * Builds a validated plan. Rejects with {@link JobRefused}, `AppRefused`, or the reason of the
  * signal, which aborts the reading of standard input.
  */
-export async function planOf(request: JobRequest, signal?: AbortSignal): Promise<JobPlan> {
+export async function createJobPlan(request: JobRequest, signal?: AbortSignal): Promise<JobPlan> {
   const { app, files, outFolder, parameters = {} } = request;
-  const given = parts.flatMap((name) => {
+  const specified = copiedOptions.flatMap((name) => {
     const value = request[name];
     return value === undefined ? [] : [[name, value] as const];
   });
-  assertTextual(request);
-  const asked = { ...planDefaults, ...Object.fromEntries(given) };
-  const isShipped = (shippedApps as readonly string[]).includes(app);
+  assertTextOptions(request);
+  const options = { ...planDefaults, ...Object.fromEntries(specified) };
+  const isBuiltIn = (builtInApps as readonly string[]).includes(app);
   const plan: JobPlan = {
-    ...asked,
-    app: isShipped ? app : path.resolve(app),
+    ...options,
+    app: isBuiltIn ? app : path.resolve(app),
     parameters,
     inFolder: process.cwd(),
-    files: await inputFiles(files, { ...asked, signal }),
+    files: await resolveInputFiles(files, { ...options, signal }),
     outFolder: path.resolve(outFolder),
   };
-  const flaw = planFlaw(plan);
-  if (flaw !== undefined) throw new JobRefused(flaw);
+  const validationError = validateJobPlan(plan);
+  if (validationError !== undefined) throw new JobRefused(validationError);
   await loadApp(plan.app, parameters);
-  assertFree(plan);
+  assertNoOutputs(plan);
   return plan;
 }
 
 /** Validates the text options here, because older servers do not. */
-function assertTextual({ encoding, separator = ' ' }: JobRequest): void {
+function assertTextOptions({ encoding, separator = ' ' }: JobRequest): void {
   if (!/^[^\r\n]+$/u.test(separator))
     throw new JobRefused('separator: must be non-empty, without line breaks');
   if (isEncoding(encoding)) return;
@@ -79,8 +79,8 @@ function assertTextual({ encoding, separator = ' ' }: JobRequest): void {
  * Rejects an output folder that contains any output file, even one that this job would not
  * overwrite: a reader would take the outputs of two jobs for one.
  */
-function assertFree({ outFolder }: JobPlan): void {
-  const name = namesIn(outFolder).find(isOutputName);
+function assertNoOutputs({ outFolder }: JobPlan): void {
+  const name = listFolder(outFolder).find(isOutputName);
   if (name === undefined) return;
   const output = path.join(outFolder, name);
   throw new JobRefused(`${output} exists already: remove it, or choose another folder (--out)`);
@@ -90,7 +90,7 @@ export interface SubmitOptions {
   /**
    * Whether the coordinator, and so the job, lives only as long as this process. Default: false.
    */
-  readonly isOwn?: boolean;
+  readonly isLocal?: boolean;
   /** Called with a message for each orphaned job folder that was removed. */
   readonly onCleared?: ((line: string) => void) | undefined;
   /** Aborts the submission, leaving no job. */
@@ -101,14 +101,14 @@ export interface SubmitOptions {
 export async function submit(
   connection: ActorConnection,
   plan: JobPlan,
-  { isOwn = false, onCleared = () => {}, signal }: SubmitOptions = {},
+  { isLocal = false, onCleared = () => {}, signal }: SubmitOptions = {},
 ): Promise<string> {
   const name = randomBytes(6).toString('hex');
   const { outFolder } = plan;
   try {
     const folder = new JobFolder(outFolder, name);
-    attempt(`the folder ${outFolder} cannot be written`, () => makeJobFolder(folder, isOwn));
-    if (!isOwn) for (const line of await clearEnded(connection, outFolder)) onCleared(line);
+    runOrReject(`the folder ${outFolder} cannot be written`, () => makeJobFolder(folder, isLocal));
+    if (!isLocal) for (const line of await clearEnded(connection, outFolder)) onCleared(line);
     // This job's folder already exists, so two concurrent submissions see each other.
     for (const line of clearOutFolder(outFolder, name)) onCleared(line);
     await post(connection, plan, name, signal);
@@ -149,10 +149,10 @@ async function post(
   }
 }
 
-function attempt<T>(what: string, run: () => T): T {
+function runOrReject<T>(description: string, run: () => T): T {
   try {
     return run();
   } catch (cause) {
-    throw new JobRefused(`${what}: ${(cause as Error).message}`, { cause });
+    throw new JobRefused(`${description}: ${(cause as Error).message}`, { cause });
   }
 }

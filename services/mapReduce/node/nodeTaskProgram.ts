@@ -3,15 +3,15 @@
  * parent talks to the cluster, so this process needs only files and starts quickly.
  */
 import process from 'node:process';
-import { type Assignment, RecordFailure, reasonOf } from '../job/assignment.js';
+import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { LastGasp, lastGaspDescriptor } from '../tasks/nodeLastGasp.js';
-import { perform } from '../tasks/nodePerform.js';
+import { createTaskRunner } from '../tasks/nodePerform.js';
 import { endWithParent } from './nodeEndWithParent.js';
 import { placed } from './nodeThrownPlace.js';
 
 /** A message from the parent: the task to run. */
-export interface TaskOrder {
+export interface TaskRequest {
   readonly jobName: string;
   /** The approximate size of the buffer for pairs, in bytes. Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
@@ -35,26 +35,26 @@ export type TaskReport =
   /** The process is exiting because of an uncaught exception. */
   | { readonly type: 'threw'; readonly reason: string };
 
-function tell(report: TaskReport, done: () => void = () => {}): void {
+function sendToParent(report: TaskReport, done: () => void = () => {}): void {
   // The parent may have died, in which case this process is about to exit too.
   if (process.connected) process.send?.(report, () => done());
   else done();
 }
 
-function end(thrown: unknown): void {
-  tell({ type: 'threw', reason: reasonOf(placed(thrown)) }, () => process.exit(1));
+function exitWithError(thrown: unknown): void {
+  sendToParent({ type: 'threw', reason: errorMessageOf(placed(thrown)) }, () => process.exit(1));
 }
 
 const lastGasp = new LastGasp(lastGaspDescriptor);
 
-async function work({ jobName, bytesMax, assignment }: TaskOrder): Promise<void> {
+async function runTask({ jobName, bytesMax, assignment }: TaskRequest): Promise<void> {
   const { token } = assignment;
   try {
-    await perform({ jobName, bytesMax, lastGasp })(assignment);
-    tell({ type: 'done', token });
+    await createTaskRunner({ jobName, bytesMax, lastGasp })(assignment);
+    sendToParent({ type: 'done', token });
   } catch (error) {
     const record = error instanceof RecordFailure ? error.record : undefined;
-    tell({ type: 'failed', token, reason: reasonOf(error), record });
+    sendToParent({ type: 'failed', token, reason: errorMessageOf(error), record });
   }
 }
 
@@ -63,7 +63,7 @@ for (const stream of [process.stdout, process.stderr]) stream.on('error', () => 
 // A terminal signals the whole process group. Leave the decision to the parent.
 for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
 process.once('disconnect', () => process.exit());
-process.on('uncaughtException', end);
-process.on('message', (order) => void work(order as TaskOrder));
-tell({ type: 'ready' });
+process.on('uncaughtException', exitWithError);
+process.on('message', (request) => void runTask(request as TaskRequest));
+sendToParent({ type: 'ready' });
 endWithParent(Number(process.argv[2]));

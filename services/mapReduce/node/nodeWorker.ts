@@ -7,13 +7,13 @@ import type { ActorConnection } from '../../replicated/changes/follow.js';
 import type { Perform } from '../job/assignment.js';
 import type { Board } from '../job/board.js';
 import type { JobSnapshot } from '../job/job.js';
-import { hasIdleTask, hasTaskLeft } from '../job/jobTasks.js';
+import { hasAssignableTask, hasUnattendedTask } from '../job/jobTasks.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
-import { perform } from '../tasks/nodePerform.js';
-import { idle, until, workOnce } from '../worker.js';
+import { createTaskRunner } from '../tasks/nodePerform.js';
+import { waitForState, waitForTask, workOnce } from '../worker.js';
 import { discardJobFolder } from './nodeJobFolders.js';
 
-interface Worker {
+interface WorkerLoopOptions {
   /** A client, a server or a cluster. */
   readonly connection: ActorConnection;
   /** The worker's unique name. */
@@ -42,7 +42,7 @@ export interface RunWorkerOptions {
  * Delays in ms: before a failed request is retried, and the longest waits for a change while jobs
  * have no available task and while the board is empty.
  */
-const lookMs = { again: 200, idle: 1_000, empty: 10_000 } as const;
+const delaysMs = { retry: 200, idle: 1_000, empty: 10_000 } as const;
 
 /**
  * Runs tasks in this process until the signal aborts; the current task is finished first. Use
@@ -50,25 +50,25 @@ const lookMs = { again: 200, idle: 1_000, empty: 10_000 } as const;
  */
 export function runWorker(options: RunWorkerOptions): Promise<void> {
   const { worker = randomUUID(), memoryBytes: bytesMax } = options;
-  const performHere = (jobName: string): Perform => perform({ jobName, bytesMax });
-  return work({ ...options, worker, perform: performHere });
+  const performHere = (jobName: string): Perform => createTaskRunner({ jobName, bytesMax });
+  return runWorkerLoop({ ...options, worker, perform: performHere });
 }
 
 /** The loop behind {@link runWorker}, with a custom way to run tasks. */
-export async function work(worker: Worker): Promise<void> {
+export async function runWorkerLoop(worker: WorkerLoopOptions): Promise<void> {
   const { connection, leaving } = worker;
   const signal = leaving === undefined ? worker.signal : AbortSignal.any([leaving, worker.signal]);
   while (!signal.aborted) {
     try {
       const { jobs } = (await boardAt(connection).read({ signal })).context;
-      if (await hasWorked(jobs, worker, signal)) continue;
+      if (await workOnNextJob(jobs, worker, signal)) continue;
       if (jobs[0] !== undefined)
-        await idle({ job: jobAt(connection, jobs[0]), signal }, lookMs.idle);
-      else await until(boardAt(connection), isAnyPosted, { signal, ms: lookMs.empty });
+        await waitForTask({ job: jobAt(connection, jobs[0]), signal }, delaysMs.idle);
+      else await waitForState(boardAt(connection), isAnyPosted, { signal, ms: delaysMs.empty });
     } catch (error) {
       if (signal.aborted) return;
       if (!(error instanceof RaftError) || error.code === 'RAFT_STOPPED') throw error;
-      await pause(lookMs.again, undefined, { signal }).catch(() => {});
+      await pause(delaysMs.retry, undefined, { signal }).catch(() => {});
     }
   }
 }
@@ -81,19 +81,19 @@ function isAnyPosted({ context }: SnapshotFrom<Board>): boolean {
  * Works on the first job that has an unattended task, and returns whether there was any work.
  * Timed-out tasks come last, because a task that hangs one worker may hang this one too.
  */
-async function hasWorked(
+async function workOnNextJob(
   jobs: readonly string[],
-  worker: Worker,
+  worker: WorkerLoopOptions,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { connection } = worker;
-  for (const isWanted of [hasTaskLeft, hasIdleTask]) {
+  for (const hasWork of [hasUnattendedTask, hasAssignableTask]) {
     for (const name of jobs) {
       const snapshot = await jobAt(connection, name).read({ signal });
-      const isLeft = !isOver(snapshot);
-      if (isLeft && !isWanted(snapshot.context)) continue;
-      const after = isLeft ? await worked(name, name === jobs[0], worker) : snapshot;
-      if (after !== undefined && isOver(after)) await clear(connection, name, after);
+      const isActive = !hasEnded(snapshot);
+      if (isActive && !hasWork(snapshot.context)) continue;
+      const latest = isActive ? await runTasks(name, name === jobs[0], worker) : snapshot;
+      if (latest !== undefined && hasEnded(latest)) await cleanUpJob(connection, name, latest);
       return true;
     }
   }
@@ -101,35 +101,35 @@ async function hasWorked(
 }
 
 /** Jobs are submitted before they are posted, so one without a plan ended long ago. */
-function isOver({ status, context }: JobSnapshot): boolean {
+function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }
 
 /** Runs one task. Continues with more only for the first job, since earlier jobs have priority. */
-async function worked(
+async function runTasks(
   jobName: string,
   isFirst: boolean,
-  { connection, worker, signal, leaving, perform, onJob = () => {} }: Worker,
+  { connection, worker, signal, leaving, perform, onJob = () => {} }: WorkerLoopOptions,
 ): Promise<JobSnapshot | undefined> {
   const options = { job: jobAt(connection, jobName), worker, perform: perform(jobName), signal };
-  const isNext = (after: JobSnapshot | undefined): boolean =>
+  const shouldContinue = (latest: JobSnapshot | undefined): boolean =>
     isFirst &&
     leaving?.aborted !== true &&
-    after?.status === 'active' &&
-    hasTaskLeft(after.context);
+    latest?.status === 'active' &&
+    hasUnattendedTask(latest.context);
   onJob(jobName);
   try {
-    let after: JobSnapshot | undefined;
-    do after = await workOnce(options);
-    while (isNext(after));
-    return after;
+    let latest: JobSnapshot | undefined;
+    do latest = await workOnce(options);
+    while (shouldContinue(latest));
+    return latest;
   } finally {
     onJob(undefined);
   }
 }
 
 /** Removes a finished job from the board, and its folder unless publishing has done so. */
-async function clear(
+async function cleanUpJob(
   connection: ActorConnection,
   name: string,
   { value, context }: JobSnapshot,

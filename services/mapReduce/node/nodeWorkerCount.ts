@@ -6,7 +6,7 @@ import { type GroupFile, leastLimit } from '../../nodeControlGroups.js';
 export const workersMax = 256;
 
 /** The default for a local job: one worker per processor, limited by the CPU quota. */
-export function ownWorkers(): number {
+export function defaultWorkerCount(): number {
   const count = Math.ceil(processorQuota() ?? Number.POSITIVE_INFINITY);
   return Math.max(1, Math.min(workersMax, availableParallelism(), count));
 }
@@ -21,8 +21,8 @@ export function processorQuota(root?: string): number | undefined {
 
 /** The quota of one cgroup (v1 or v2): CPU time divided by the period. */
 function quotaIn(file: GroupFile): number | undefined {
-  const first = ['cpu.cfs_quota_us', 'cpu.cfs_period_us'];
-  const text = file('cpu.max') || first.map(file).join(' ');
+  const v1Files = ['cpu.cfs_quota_us', 'cpu.cfs_period_us'];
+  const text = file('cpu.max') || v1Files.map(file).join(' ');
   // No limit is written as "max" in v2 and as -1 in v1.
   const [, quota, period] = /^(\d+)\s+(\d+)/u.exec(text) ?? [];
   return quota === undefined || Number(period) === 0 ? undefined : Number(quota) / Number(period);

@@ -10,7 +10,7 @@ import { RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { LastGaspFile } from '../tasks/nodeLastGasp.js';
 import { inheritedFlags } from './nodeInheritedFlags.js';
-import type { TaskOrder, TaskReport } from './nodeTaskProgram.js';
+import type { TaskReport, TaskRequest } from './nodeTaskProgram.js';
 
 const programPath = fileURLToPath(new URL('./nodeTaskProgram.js', import.meta.url));
 
@@ -31,24 +31,24 @@ const memoryVariables = {
 };
 
 /** Prestarted processes that no worker has taken yet. */
-const ahead: WorkerProcess[] = [];
+const prestarted: WorkerProcess[] = [];
 
 /**
  * Prestarts processes, so that workers need not wait. Returns a function that kills unused ones.
  */
-export function startAhead(count: number): () => void {
-  while (ahead.length < count) ahead.push(new WorkerProcess());
+export function prestartWorkers(count: number): () => void {
+  while (prestarted.length < count) prestarted.push(new WorkerProcess());
   return () => {
-    for (const process of ahead.splice(0)) process.end('it is no longer needed');
+    for (const process of prestarted.splice(0)) process.kill('it is no longer needed');
   };
 }
 
 export function takeWorkerProcess(): WorkerProcess {
-  return ahead.shift() ?? new WorkerProcess();
+  return prestarted.shift() ?? new WorkerProcess();
 }
 
 /** The callbacks that settle the current task. */
-interface Doing {
+interface CurrentTask {
   readonly token: number;
   readonly done: () => void;
   readonly failed: (reason: Error) => void;
@@ -56,19 +56,19 @@ interface Doing {
 
 export class WorkerProcess {
   /** Resolves with true when the process is ready, or false if it ended before that. */
-  readonly begun: Promise<boolean>;
+  readonly started: Promise<boolean>;
   /** Resolves with a description of the cause when the process has ended. */
   readonly ended: Promise<string>;
   /** Aborts when the process has ended. */
-  readonly gone: AbortSignal;
+  readonly endSignal: AbortSignal;
   readonly #child: ChildProcess;
   readonly #lastGasp = new LastGaspFile();
-  #doing: Doing | undefined;
+  #currentTask: CurrentTask | undefined;
   #thrown: string | undefined;
   /** The reason that was passed to `kill`. */
-  #why: string | undefined;
+  #killReason: string | undefined;
   /** The description of how the process ended. */
-  #reason: string | undefined;
+  #endDescription: string | undefined;
 
   constructor() {
     this.#child = fork(programPath, [String(process.pid)], {
@@ -77,43 +77,48 @@ export class WorkerProcess {
       stdio: ['inherit', 'inherit', 'inherit', 'ipc', this.#lastGasp.descriptor],
     });
     this.ended = new Promise((resolve) => {
-      const end = (how: string) => resolve(this.#end(how));
+      const end = (cause: string) => resolve(this.#onEnded(cause));
       // A process that could not be spawned may emit both events.
       this.#child.on('error', (error) => this.#child.pid === undefined && end(error.message));
       this.#child.once('exit', (code, signal) => end(signal ?? `exit code ${code}`));
     });
-    this.begun = new Promise((resolve) => {
-      this.#child.on('message', (message) => this.#take(message as TaskReport | null, resolve));
+    this.started = new Promise((resolve) => {
+      this.#child.on('message', (message) =>
+        this.#onMessage(message as TaskReport | null, resolve),
+      );
       void this.ended.then(() => resolve(false));
     });
-    const gone = new AbortController();
-    this.gone = gone.signal;
-    void this.ended.then(() => gone.abort());
+    const endController = new AbortController();
+    this.endSignal = endController.signal;
+    void this.ended.then(() => endController.abort());
   }
 
   /** Runs a task; only one may run at a time. Rejects if the task fails or the process ends. */
-  perform(order: TaskOrder): Promise<void> {
+  perform(request: TaskRequest): Promise<void> {
     return new Promise((done, failed) => {
-      this.#doing = { token: order.assignment.token, done, failed };
-      if (this.#reason !== undefined) failed(new Error(this.#reason));
+      this.#currentTask = { token: request.assignment.token, done, failed };
+      if (this.#endDescription !== undefined) failed(new Error(this.#endDescription));
       // A failed send means that the process has ended, which fails the task.
-      else this.#child.send(order, () => {});
+      else this.#child.send(request, () => {});
     });
   }
 
   /** Kills the process. `reason` appears in the failure message. */
-  end(reason: string): void {
-    this.#why ??= reason;
+  kill(reason: string): void {
+    this.#killReason ??= reason;
     this.#child.kill('SIGKILL');
   }
 
   /** Handles a message from the process. Ignores unknown messages, which an app may send. */
-  #take(report: TaskReport | { readonly type?: never } | null, begin: (is: true) => void): void {
+  #onMessage(
+    report: TaskReport | { readonly type?: never } | null,
+    onReady: (isReady: true) => void,
+  ): void {
     switch (report?.type) {
       case 'ready':
-        return begin(true);
+        return onReady(true);
       case 'done':
-        return report.token === this.#doing?.token ? this.#doing.done() : undefined;
+        return report.token === this.#currentTask?.token ? this.#currentTask.done() : undefined;
       case 'failed':
         return this.#fail(report.reason, report.token, report.record);
       case 'threw':
@@ -125,19 +130,24 @@ export class WorkerProcess {
 
   /** Fails the current task, if it has the given token. */
   #fail(reason: string, token: number | undefined, record: ByteRange | undefined): void {
-    if (token !== this.#doing?.token) return;
+    if (token !== this.#currentTask?.token) return;
     const error = new Error(reason);
-    this.#doing?.failed(record === undefined ? error : new RecordFailure(error, record));
+    this.#currentTask?.failed(record === undefined ? error : new RecordFailure(error, record));
   }
 
-  #end(how: string): string {
-    if (this.#reason !== undefined) return this.#reason;
-    const why = this.#why === undefined ? undefined : `was killed because ${this.#why}`;
-    this.#reason = `its worker ${why ?? `ended with ${this.#thrown ?? how}`}`;
-    const token = this.#doing?.token;
-    const last = this.#lastGasp.take();
-    const isOfTask = last !== undefined && last.token === token;
-    this.#fail(this.#reason, token, isOfTask ? { from: last.from, to: last.to } : undefined);
-    return this.#reason;
+  #onEnded(cause: string): string {
+    if (this.#endDescription !== undefined) return this.#endDescription;
+    const killText =
+      this.#killReason === undefined ? undefined : `was killed because ${this.#killReason}`;
+    this.#endDescription = `its worker ${killText ?? `ended with ${this.#thrown ?? cause}`}`;
+    const token = this.#currentTask?.token;
+    const lastRecord = this.#lastGasp.readAndClose();
+    const isOfTask = lastRecord !== undefined && lastRecord.token === token;
+    this.#fail(
+      this.#endDescription,
+      token,
+      isOfTask ? { from: lastRecord.from, to: lastRecord.to } : undefined,
+    );
+    return this.#endDescription;
   }
 }

@@ -5,46 +5,46 @@
 import type { ByteRange } from '../job/jobPlan.js';
 
 /** Called on each change, with undefined while there is no current record. */
-export type NoteRecord = (record: ByteRange | undefined) => void;
+export type RecordListener = (record: ByteRange | undefined) => void;
 
-export class RecordAtHand {
-  readonly #note: NoteRecord | undefined;
+export class CurrentRecord {
+  readonly #listener: RecordListener | undefined;
   #from = 0;
   #to = 0;
-  #isAtHand = false;
+  #isActive = false;
 
   /** `listener` is called for every record, so it adds a per-record cost. */
-  constructor(note?: NoteRecord) {
-    this.#note = note;
+  constructor(listener?: RecordListener) {
+    this.#listener = listener;
   }
 
   get range(): ByteRange | undefined {
-    return this.#isAtHand ? { from: this.#from, to: this.#to } : undefined;
+    return this.#isActive ? { from: this.#from, to: this.#to } : undefined;
   }
 
   /** Sets the record that is about to be passed to the map function. */
-  take(from: number, to: number): void {
+  set(from: number, to: number): void {
     this.#from = from;
     this.#to = to;
-    this.#isAtHand = true;
-    this.#note?.({ from, to });
+    this.#isActive = true;
+    this.#listener?.({ from, to });
   }
 
   /** Suspends the current record during unrelated work, such as spilling. */
-  putDown(): void {
-    if (!this.#isAtHand) return;
-    this.#isAtHand = false;
-    this.#note?.(undefined);
+  suspend(): void {
+    if (!this.#isActive) return;
+    this.#isActive = false;
+    this.#listener?.(undefined);
   }
 
   /** Restores the suspended record, if any. */
-  takeUp(): void {
-    if (this.#to > 0) this.take(this.#from, this.#to);
+  resume(): void {
+    if (this.#to > 0) this.set(this.#from, this.#to);
   }
 
   /** Marks the current record as finished. */
-  letGo(): void {
-    this.putDown();
+  clear(): void {
+    this.suspend();
     this.#to = 0;
   }
 }

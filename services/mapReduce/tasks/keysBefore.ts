@@ -6,9 +6,9 @@
 /** The size of each of the two generations of remembered keys, in characters. */
 const lengthMaxDefault = 8 * 1024 * 1024;
 /** The estimated overhead per key, in characters. */
-const keyLength = 48;
+const keyOverhead = 48;
 
-export class KeysBefore {
+export class SeenKeys {
   readonly #lengthMax: number;
   #latest = new Set<string>();
   #earlier = new Set<string>();
@@ -22,24 +22,24 @@ export class KeysBefore {
    * Records the start of a key's lines. Throws if the key has occurred before. Only some hundred
    * thousand keys are remembered, but a locale-aware sort separates equal keys much sooner.
    */
-  begin(key: string): void {
-    if (this.#latest.has(key) || this.#earlier.has(key)) throw comesBack(key);
+  add(key: string): void {
+    if (this.#latest.has(key) || this.#earlier.has(key)) throw repeatedKeyError(key);
     if (this.#length > this.#lengthMax) {
       this.#earlier = this.#latest;
       this.#latest = new Set();
       this.#length = 0;
     }
-    this.#latest.add(ownText(key));
-    this.#length += key.length + keyLength;
+    this.#latest.add(detachString(key));
+    this.#length += key.length + keyOverhead;
   }
 }
 
 /** Copies a string, because a slice would retain the whole line that it was cut from. */
-function ownText(text: string): string {
+function detachString(text: string): string {
   return JSON.parse(JSON.stringify(text)) as string;
 }
 
-function comesBack(key: string): Error {
+function repeatedKeyError(key: string): Error {
   const remedy = 'its lines must be adjacent: sort with LC_ALL=C';
   return new Error(`the key ${key.slice(0, 80)} reappears after other keys; ${remedy}`);
 }

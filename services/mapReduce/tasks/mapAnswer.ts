@@ -2,19 +2,22 @@
 import type { Emit, Json, MapAnswer } from '../app.js';
 
 /** Emits the pairs that a map function returned, synchronously unless they are asynchronous. */
-export function addAnswer(answer: MapAnswer<Json>, emit: Emit<Json>): Promise<void> | undefined {
-  if (answer === undefined) return undefined;
-  if (Symbol.iterator in answer) {
-    for (const [key, value] of answer) emit(key, value);
+export function emitReturnedPairs(
+  returned: MapAnswer<Json>,
+  emit: Emit<Json>,
+): Promise<void> | undefined {
+  if (returned === undefined) return undefined;
+  if (Symbol.iterator in returned) {
+    for (const [key, value] of returned) emit(key, value);
     return undefined;
   }
-  return addLater(answer, emit);
+  return emitAsyncPairs(returned, emit);
 }
 
-async function addLater(
-  answer: Exclude<MapAnswer<Json>, Iterable<unknown> | void>,
+async function emitAsyncPairs(
+  returned: Exclude<MapAnswer<Json>, Iterable<unknown> | void>,
   emit: Emit<Json>,
 ): Promise<void> {
-  if (Symbol.asyncIterator in answer) for await (const [key, value] of answer) emit(key, value);
-  else await addAnswer(await answer, emit);
+  if (Symbol.asyncIterator in returned) for await (const [key, value] of returned) emit(key, value);
+  else await emitReturnedPairs(await returned, emit);
 }

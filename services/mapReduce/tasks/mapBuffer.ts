@@ -1,6 +1,6 @@
 /** A pair buffer that keeps spill errors from being blamed on an input record. */
 
-import type { RecordAtHand } from './currentRecord.js';
+import type { CurrentRecord } from './currentRecord.js';
 import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
 
 /**
@@ -8,10 +8,10 @@ import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
  * in its own pairs, but not for errors in sorting and writing all earlier ones.
  */
 export class MapBuffer extends PairBuffer {
-  readonly #record: RecordAtHand;
+  readonly #record: CurrentRecord;
   readonly #failure: { error?: unknown };
 
-  constructor(record: RecordAtHand, options: PairBufferOptions) {
+  constructor(record: CurrentRecord, options: PairBufferOptions) {
     const failure: { error?: unknown } = {};
     const spill = (runs: Runs): void => {
       try {
@@ -20,7 +20,7 @@ export class MapBuffer extends PairBuffer {
         failure.error = error;
         throw error;
       }
-      record.takeUp();
+      record.resume();
     };
     super({ ...options, spill });
     this.#record = record;
@@ -28,12 +28,12 @@ export class MapBuffer extends PairBuffer {
   }
 
   override take(): Runs {
-    this.#record.putDown();
+    this.#record.suspend();
     return super.take();
   }
 
   /** Rethrows a spill error, in case the map function caught it. */
-  assertKept(): void {
+  assertNoSpillError(): void {
     if ('error' in this.#failure) throw this.#failure.error;
   }
 }

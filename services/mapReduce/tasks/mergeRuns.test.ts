@@ -8,7 +8,7 @@ const pair = fc.record({
   key: fc.constantFrom('a', 'b', 'c', 'd'),
   values: fc.array(fc.nat(9), { minLength: 1, maxLength: 3 }).map((values) => values.join()),
 });
-const byKey = (one: KeyValues, other: KeyValues) => order(one.key, other.key);
+const byKey = (entry: KeyValues, other: KeyValues) => order(entry.key, other.key);
 const run = fc.array(pair).map((pairs) => pairs.toSorted(byKey));
 
 describe('runs that are merged', () => {
@@ -23,20 +23,20 @@ describe('runs that are merged', () => {
 
   it('are read lazily', () => {
     const read: number[] = [];
-    const told = (place: number) =>
+    const trackedRun = (runIndex: number) =>
       (function* () {
         for (const key of ['a', 'b', 'c']) {
-          read.push(place);
-          yield { key, values: `${place}` };
+          read.push(runIndex);
+          yield { key, values: `${runIndex}` };
         }
       })();
-    mergeRuns([told(0), told(1)], order).next();
+    mergeRuns([trackedRun(0), trackedRun(1)], order).next();
     expect(read).toEqual([0, 1]);
   });
 
   it('are all closed if the consumer stops early', () => {
     let open = 0;
-    const opened = () =>
+    const countedRun = () =>
       (function* () {
         open++;
         try {
@@ -45,7 +45,7 @@ describe('runs that are merged', () => {
           open--;
         }
       })();
-    for (const { key } of groupPairs(mergeRuns([opened(), opened()], order))) {
+    for (const { key } of groupPairs(mergeRuns([countedRun(), countedRun()], order))) {
       expect([key, open]).toEqual(['a', 2]);
       break;
     }
@@ -57,14 +57,14 @@ describe('pairs that are grouped', () => {
   it('yield every value under its key', () => {
     fc.assert(
       fc.property(run, fc.nat(3), (pairs, readMax) => {
-        const whole = [...groupPairs(pairs)].length;
-        expect(whole).toBe(new Set(pairs.map(({ key }) => key)).size);
+        const groupCount = [...groupPairs(pairs)].length;
+        expect(groupCount).toBe(new Set(pairs.map(({ key }) => key)).size);
         for (const { key, values } of groupPairs(pairs)) {
-          const wanted = pairs.filter((one) => one.key === key).flatMap(valuesOf);
+          const expected = pairs.filter((entry) => entry.key === key).flatMap(valuesOf);
           const read = [];
           // An app may stop in the middle of a group.
           for (const value of values) if (read.push(value) > readMax) break;
-          expect(read).toEqual(wanted.slice(0, readMax + 1));
+          expect(read).toEqual(expected.slice(0, readMax + 1));
         }
       }),
       { seed: 1, numRuns: 300 },

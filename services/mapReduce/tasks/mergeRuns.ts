@@ -2,10 +2,10 @@
 import type { Json } from '../app.js';
 import { type KeyOrder, type KeyValues, valuesOf } from './pairLine.js';
 
-interface Head {
+interface RunHead {
   readonly entry: KeyValues;
   /** The run's index. It breaks ties, so that the merge is stable. */
-  readonly place: number;
+  readonly runIndex: number;
   readonly rest: Iterator<KeyValues>;
 }
 
@@ -14,88 +14,89 @@ export function* mergeRuns(
   runs: readonly Iterable<KeyValues>[],
   order: KeyOrder,
 ): Generator<KeyValues> {
-  const heap: Head[] = [];
-  const all = runs.map((run) => run[Symbol.iterator]());
+  const heap: RunHead[] = [];
+  const iterators = runs.map((run) => run[Symbol.iterator]());
   try {
-    all.forEach((rest, place) => {
+    iterators.forEach((rest, runIndex) => {
       const { done, value } = rest.next();
-      if (done !== true) rise(heap, { entry: value, place, rest }, order);
+      if (done !== true) siftUp(heap, { entry: value, runIndex, rest }, order);
     });
     while (heap.length > 0) {
-      const { entry, place, rest } = heap[0]!;
+      const { entry, runIndex, rest } = heap[0]!;
       yield entry;
       const { done, value } = rest.next();
-      const next = done === true ? heap.pop()! : { entry: value, place, rest };
-      if (heap.length > 0) sink(heap, next, order);
+      const next = done === true ? heap.pop()! : { entry: value, runIndex, rest };
+      if (heap.length > 0) siftDown(heap, next, order);
     }
   } finally {
     // Close all runs, even if the consumer stops early.
-    for (const rest of all) rest.return?.();
+    for (const rest of iterators) rest.return?.();
   }
 }
 
-function isBefore(one: Head, other: Head, order: KeyOrder): boolean {
-  return (order(one.entry.key, other.entry.key) || one.place - other.place) < 0;
+function isBefore(a: RunHead, b: RunHead, order: KeyOrder): boolean {
+  return (order(a.entry.key, b.entry.key) || a.runIndex - b.runIndex) < 0;
 }
 
 /** Inserts a run's head into the heap. */
-function rise(heap: Head[], head: Head, order: KeyOrder): void {
-  let at = heap.length;
-  for (; at > 0; ) {
-    const above = (at - 1) >> 1;
-    if (!isBefore(head, heap[above]!, order)) break;
-    heap[at] = heap[above]!;
-    at = above;
+function siftUp(heap: RunHead[], head: RunHead, order: KeyOrder): void {
+  let index = heap.length;
+  for (; index > 0; ) {
+    const parent = (index - 1) >> 1;
+    if (!isBefore(head, heap[parent]!, order)) break;
+    heap[index] = heap[parent]!;
+    index = parent;
   }
-  heap[at] = head;
+  heap[index] = head;
 }
 
 /** Replaces the heap's root and restores the heap order. */
-function sink(heap: Head[], head: Head, order: KeyOrder): void {
-  let at = 0;
+function siftDown(heap: RunHead[], head: RunHead, order: KeyOrder): void {
+  let index = 0;
   for (;;) {
-    let below = 2 * at + 1;
-    if (below >= heap.length) break;
-    if (below + 1 < heap.length && isBefore(heap[below + 1]!, heap[below]!, order)) below++;
-    if (!isBefore(heap[below]!, head, order)) break;
-    heap[at] = heap[below]!;
-    at = below;
+    let child = 2 * index + 1;
+    if (child >= heap.length) break;
+    if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!, order)) child++;
+    if (!isBefore(heap[child]!, head, order)) break;
+    heap[index] = heap[child]!;
+    index = child;
   }
-  heap[at] = head;
+  heap[index] = head;
 }
 
 /** A key and a stream of its values. Values that are not read are skipped. */
-export interface Group {
+export interface KeyGroup {
   readonly key: string;
   readonly values: Iterable<Json>;
 }
 
 /** An iterator with one entry of lookahead. */
-interface Left {
+interface Cursor {
   readonly rest: Iterator<KeyValues>;
   next: IteratorResult<KeyValues>;
 }
 
 /** Groups adjacent entries by key. A group's values are valid until the next group is requested. */
-export function* groupPairs(entries: Iterable<KeyValues>): Generator<Group> {
+export function* groupPairs(entries: Iterable<KeyValues>): Generator<KeyGroup> {
   const rest = entries[Symbol.iterator]();
-  const left: Left = { rest, next: rest.next() };
+  const cursor: Cursor = { rest, next: rest.next() };
   try {
-    while (left.next.done !== true) {
-      const { key } = left.next.value;
-      yield { key, values: valuesUnder(key, left) };
-      while (isUnder(key, left.next)) left.next = rest.next();
+    while (cursor.next.done !== true) {
+      const { key } = cursor.next.value;
+      yield { key, values: valuesOfKey(key, cursor) };
+      while (hasKey(key, cursor.next)) cursor.next = rest.next();
     }
   } finally {
     rest.return?.();
   }
 }
 
-function* valuesUnder(key: string, left: Left): Generator<Json> {
-  for (; isUnder(key, left.next); left.next = left.rest.next()) yield* valuesOf(left.next.value);
+function* valuesOfKey(key: string, cursor: Cursor): Generator<Json> {
+  for (; hasKey(key, cursor.next); cursor.next = cursor.rest.next())
+    yield* valuesOf(cursor.next.value);
 }
 
-function isUnder(
+function hasKey(
   key: string,
   next: IteratorResult<KeyValues>,
 ): next is IteratorYieldResult<KeyValues> {

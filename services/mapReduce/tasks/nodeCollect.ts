@@ -9,7 +9,7 @@ const readBytesMax = 8 * 1024 * 1024;
 
 let readBytes = 0;
 
-export function collect(): void {
+export function collectGarbage(): void {
   readBytes = 0;
   globalThis.gc?.();
 }
@@ -18,18 +18,18 @@ export function collect(): void {
  * Counts bytes read from runs, and collects periodically. In a merge of many runs, the data lives
  * long enough to be promoted to the old generation, which V8 rarely collects.
  */
-export function collectRead(bytes: number): void {
+export function collectAfterReading(bytes: number): void {
   readBytes += bytes;
-  if (readBytes > readBytesMax) collect();
+  if (readBytes > readBytesMax) collectGarbage();
 }
 
-const lasts = new Map<unknown, object>();
+const retainedInstances = new Map<unknown, object>();
 
 /**
  * Retains the latest instance of each class. V8 discards a class's optimized code when its last
  * instance is collected, which would happen after every task. The instance must be small by then.
  */
-export function lasting<T extends object>(one: T): T {
-  lasts.set(one.constructor, one);
-  return one;
+export function retainForJit<T extends object>(instance: T): T {
+  retainedInstances.set(instance.constructor, instance);
+  return instance;
 }

@@ -8,30 +8,33 @@ import type { KeyOrder } from './pairLine.js';
 /** The maximum number of open runs, each with a 64 KiB buffer. */
 const runsMax = 64;
 
-export interface FewRunsOptions {
+export interface PremergeOptions {
   readonly order: KeyOrder;
   /** Returns the path for the n-th merged run, counted from 0. */
-  readonly merged: (number: number) => string;
+  readonly mergedPath: (index: number) => string;
 }
 
 /** `paths` are the runs to read. `created` is the subset that was produced by merging. */
-export interface FewRuns {
+export interface PremergedRuns {
   readonly paths: readonly string[];
-  readonly made: readonly string[];
+  readonly created: readonly string[];
 }
 
 /** Merges runs until at most {@link runsMax} remain. Does not delete the input runs. */
-export function fewRuns(runs: readonly string[], { order, merged }: FewRunsOptions): FewRuns {
+export function premergeRuns(
+  runs: readonly string[],
+  { order, mergedPath }: PremergeOptions,
+): PremergedRuns {
   const paths = [...runs];
-  const made = new Set<string>();
-  for (let number = 0; paths.length > runsMax; number++) {
+  const created = new Set<string>();
+  for (let index = 0; paths.length > runsMax; index++) {
     // Merge as few as necessary, because merged data is written an extra time.
-    const some = paths.splice(0, Math.min(runsMax, paths.length - runsMax + 1));
-    const path = merged(number);
-    writeRun(path, mergeRuns(some.map(readRun), order));
-    for (const one of some) if (made.delete(one)) rmSync(one, { force: true });
-    made.add(path);
+    const batch = paths.splice(0, Math.min(runsMax, paths.length - runsMax + 1));
+    const path = mergedPath(index);
+    writeRun(path, mergeRuns(batch.map(readRun), order));
+    for (const input of batch) if (created.delete(input)) rmSync(input, { force: true });
+    created.add(path);
     paths.push(path);
   }
-  return { paths, made: [...made] };
+  return { paths, created: [...created] };
 }

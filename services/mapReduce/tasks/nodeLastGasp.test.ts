@@ -3,24 +3,24 @@ import { LastGasp, LastGaspFile } from './nodeLastGasp.js';
 
 const last = { token: 7, from: 5_000_000_000, to: 5_000_000_100 };
 
-function opened(): { file: LastGaspFile; gasp: LastGasp } {
+function openLastGasp(): { file: LastGaspFile; gasp: LastGasp } {
   const file = new LastGaspFile();
   return { file, gasp: new LastGasp(file.descriptor as number) };
 }
 
 describe('a last gasp', () => {
   it('is the record that was written last', () => {
-    const { file, gasp } = opened();
-    gasp.note({ token: 6, from: 1, to: 2 });
-    gasp.note(last);
-    expect(file.take()).toEqual(last);
+    const { file, gasp } = openLastGasp();
+    gasp.write({ token: 6, from: 1, to: 2 });
+    gasp.write(last);
+    expect(file.readAndClose()).toEqual(last);
   });
 
   it('is undefined before the first record and after clearing', () => {
-    expect(opened().file.take()).toBeUndefined();
-    const { file, gasp } = opened();
-    gasp.note(last);
-    gasp.forget();
-    expect(file.take()).toBeUndefined();
+    expect(openLastGasp().file.readAndClose()).toBeUndefined();
+    const { file, gasp } = openLastGasp();
+    gasp.write(last);
+    gasp.clear();
+    expect(file.readAndClose()).toBeUndefined();
   });
 });

@@ -34,7 +34,7 @@ export class LastGasp {
   }
 
   /** Writes the current record. Throws on I/O errors. */
-  note({ token, from, to }: LastRecord): void {
+  write({ token, from, to }: LastRecord): void {
     this.#view.setFloat64(0, token);
     this.#view.setFloat64(8, from);
     this.#view.setFloat64(16, to);
@@ -42,20 +42,20 @@ export class LastGasp {
   }
 
   /** Writes that there is no current record. */
-  forget(): void {
-    this.note(nothing);
+  clear(): void {
+    this.write(noRecord);
   }
 }
 
-const nothing: LastRecord = { token: 0, from: 0, to: 0 };
+const noRecord: LastRecord = { token: 0, from: 0, to: 0 };
 
 /** The parent's side, which creates the file and reads it after the worker has exited. */
 export class LastGaspFile {
   /** The descriptor to pass to the worker, or `'ignore'` if the file could not be created. */
-  readonly descriptor: number | 'ignore' = openNameless();
+  readonly descriptor: number | 'ignore' = openUnlinkedFile();
 
   /** Returns the last record, if any, and closes the file. */
-  take(): LastRecord | undefined {
+  readAndClose(): LastRecord | undefined {
     if (this.descriptor === 'ignore') return undefined;
     const bytes = new Uint8Array(lastGaspBytes);
     const count = readSync(this.descriptor, bytes, 0, lastGaspBytes, 0);
@@ -67,13 +67,13 @@ export class LastGaspFile {
   }
 }
 
-function openNameless(): number | 'ignore' {
+function openUnlinkedFile(): number | 'ignore' {
   const file = path.join(tmpdir(), `raftchart-${randomUUID()}`);
   try {
     const descriptor = openSync(file, 'wx+', 0o600);
     unlinkSync(file);
     // Allocate the space now, in case the disk fills up later.
-    new LastGasp(descriptor).forget();
+    new LastGasp(descriptor).clear();
     return descriptor;
   } catch {
     // Without the file, crashes just cannot be attributed to a record.

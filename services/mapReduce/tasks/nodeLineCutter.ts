@@ -10,7 +10,7 @@ const carriageReturn = 13;
 /** The default maximum line length, in bytes. */
 const lineBytesMaxDefault = 128 * 1024 * 1024;
 
-export interface LineCutterOptions {
+export interface LineSplitterOptions {
   /** The input's name, for error messages. */
   readonly name: string;
   /** The byte offset of the first line. Default: 0. */
@@ -19,22 +19,22 @@ export interface LineCutterOptions {
   readonly lineBytesMax?: number;
 }
 
-export class LineCutter {
+export class LineSplitter {
   readonly #name: string;
   readonly #lineBytesMax: number;
   #from: number;
   #to: number;
   #bytes: Buffer = Buffer.alloc(0);
-  #at = 0;
+  #offset = 0;
   /** The chunks of an incomplete line. */
-  #begun: Buffer[] = [];
-  #begunBytes = 0;
+  #partial: Buffer[] = [];
+  #partialBytes = 0;
   /** The last returned line, and the buffer and offset that hold its bytes. */
   #line = '';
   #lineBytes: Buffer = this.#bytes;
-  #lineAt = 0;
+  #lineOffset = 0;
 
-  constructor({ name, from = 0, lineBytesMax = lineBytesMaxDefault }: LineCutterOptions) {
+  constructor({ name, from = 0, lineBytesMax = lineBytesMaxDefault }: LineSplitterOptions) {
     this.#name = name;
     this.#lineBytesMax = lineBytesMax;
     this.#from = from;
@@ -53,66 +53,66 @@ export class LineCutter {
 
   /** The byte offset of the next chunk to push. Valid once `next` has returned undefined. */
   get end(): number {
-    return this.#to + this.#begunBytes;
+    return this.#to + this.#partialBytes;
   }
 
   /** Throws if the last returned line is not valid UTF-8. Call before the next `push`. */
-  assertText(): void {
-    const end = this.#lineAt + this.#to - this.#from;
-    const bytes = this.#lineBytes.subarray(this.#lineAt, end);
+  assertValidUtf8(): void {
+    const end = this.#lineOffset + this.#to - this.#from;
+    const bytes = this.#lineBytes.subarray(this.#lineOffset, end);
     assertUtf8(this.#line, bytes, this.#name, this.#from);
   }
 
   /** Supplies the next chunk, which must stay unchanged until `next` returns undefined again. */
   push(bytes: Buffer): void {
     this.#bytes = bytes;
-    this.#at = 0;
+    this.#offset = 0;
   }
 
   /** Returns the next line, or undefined if more bytes are needed. Throws if a line is too long. */
   next(): string | undefined {
-    const end = this.#bytes.indexOf(lineEnd, this.#at);
+    const end = this.#bytes.indexOf(lineEnd, this.#offset);
     if (end < 0) {
-      this.#hold();
+      this.#savePartial();
       return undefined;
     }
-    return this.#cut(end, end + 1);
+    return this.#takeLine(end, end + 1);
   }
 
   /** Returns the unterminated last line, if any. Call at the end of the input. */
   last(): string | undefined {
-    return this.#begunBytes === 0 ? undefined : this.#cut(this.#at, this.#at);
+    return this.#partialBytes === 0 ? undefined : this.#takeLine(this.#offset, this.#offset);
   }
 
-  #cut(end: number, next: number): string {
-    const [begun, at] = [this.#begun, this.#at];
+  #takeLine(end: number, next: number): string {
+    const [partial, offset] = [this.#partial, this.#offset];
     this.#from = this.#to;
-    this.#to += this.#begunBytes + next - at;
-    this.#at = next;
-    if (begun.length === 0) return this.#textOf(this.#bytes, at, end);
-    this.#begun = [];
-    this.#begunBytes = 0;
-    const whole = Buffer.concat([...begun, this.#bytes.subarray(at, end)]);
-    return this.#textOf(whole, 0, whole.length);
+    this.#to += this.#partialBytes + next - offset;
+    this.#offset = next;
+    if (partial.length === 0) return this.#textOf(this.#bytes, offset, end);
+    this.#partial = [];
+    this.#partialBytes = 0;
+    const lineBytes = Buffer.concat([...partial, this.#bytes.subarray(offset, end)]);
+    return this.#textOf(lineBytes, 0, lineBytes.length);
   }
 
-  #hold(): void {
-    const rest = this.#bytes.subarray(this.#at);
+  #savePartial(): void {
+    const rest = this.#bytes.subarray(this.#offset);
     if (rest.length === 0) return;
-    this.#begunBytes += rest.length;
-    if (this.#begunBytes > this.#lineBytesMax) {
+    this.#partialBytes += rest.length;
+    if (this.#partialBytes > this.#lineBytesMax) {
       throw new Error(`${this.#name} has a line of more than ${this.#lineBytesMax} bytes`);
     }
     // Copy the bytes, because the caller reuses its buffer.
-    this.#begun.push(Buffer.from(rest));
+    this.#partial.push(Buffer.from(rest));
     this.push(Buffer.alloc(0));
   }
 
   #textOf(bytes: Buffer, from: number, end: number): string {
-    const isReturned = end > from && bytes[end - 1] === carriageReturn;
+    const hasCarriageReturn = end > from && bytes[end - 1] === carriageReturn;
     this.#lineBytes = bytes;
-    this.#lineAt = from;
-    this.#line = bytes.toString('utf8', from, isReturned ? end - 1 : end);
+    this.#lineOffset = from;
+    this.#line = bytes.toString('utf8', from, hasCarriageReturn ? end - 1 : end);
     return this.#line;
   }
 }

@@ -4,15 +4,15 @@ import { describe, expect, it } from 'vitest';
 import type { Emit, Json, MapAnswer } from '../app.js';
 import { MapCalls } from './nodeMapCalls.js';
 
-type Map = (emit: Emit<Json>) => MapAnswer<Json>;
+type MapFunction = (emit: Emit<Json>) => MapAnswer<Json>;
 
 /** Returns the emitted keys once the call has settled, or the stack of its error. */
-async function calledWith(map: Map): Promise<readonly string[] | string> {
+async function callMap(map: MapFunction): Promise<readonly string[] | string> {
   const keys: string[] = [];
   const calls = new MapCalls((key) => keys.push(key));
   try {
     await calls.call(map);
-    await calls.over();
+    await calls.settle();
     return keys;
   } catch (error) {
     return (error as Error).stack!;
@@ -20,10 +20,10 @@ async function calledWith(map: Map): Promise<readonly string[] | string> {
 }
 
 /** Starts work without awaiting it, like a buggy app, and swallows its error. */
-const forgotten = (work: () => Promise<unknown>): void => void work().catch(() => {});
+const fireAndForget = (work: () => Promise<unknown>): void => void work().catch(() => {});
 
 describe('a call of a map', () => {
-  it.each<[string, Map]>([
+  it.each<[string, MapFunction]>([
     ['emits', (emit) => emit('a', 1)],
     ['returns pairs', () => [['a', 1]]],
     ['returns a promise of pairs', async () => [['a', 1]]],
@@ -41,42 +41,42 @@ describe('a call of a map', () => {
       },
     ],
   ])('yields its pairs if it %s', async (_, map) => {
-    expect(await calledWith(map)).toEqual(['a']);
+    expect(await callMap(map)).toEqual(['a']);
   });
 
-  it.each<[string, Map]>([
-    ['soon', (emit) => forgotten(async () => emit(await Promise.resolve('a'), 1))],
+  it.each<[string, MapFunction]>([
+    ['soon', (emit) => fireAndForget(async () => emit(await Promise.resolve('a'), 1))],
     [
       'in the next event-loop tick',
-      (emit) => forgotten(async () => turn().then(() => emit('a', 1))),
+      (emit) => fireAndForget(async () => turn().then(() => emit('a', 1))),
     ],
-    ['after a while', (emit) => forgotten(async () => pause(300).then(() => emit('a', 1)))],
+    ['after a while', (emit) => fireAndForget(async () => pause(300).then(() => emit('a', 1)))],
     [
       'after a while, though it awaits something else',
       async (emit) => {
-        forgotten(async () => pause(300).then(() => emit('a', 1)));
+        fireAndForget(async () => pause(300).then(() => emit('a', 1)));
         await turn();
       },
     ],
   ])('fails if it emits %s after returning', async (_, map) => {
-    const flaw = await calledWith(map);
-    expect(flaw).toContain('after it had returned: it must await all work that emits');
-    expect(flaw).toContain('nodeMapCalls.test.ts');
+    const stack = await callMap(map);
+    expect(stack).toContain('after it had returned: it must await all work that emits');
+    expect(stack).toContain('nodeMapCalls.test.ts');
   });
 
   it('may retain its emit function, or an async resource', async () => {
     const kept: unknown[] = [];
-    const keepsEmit: Map = async (emit) => {
+    const keepsEmit: MapFunction = async (emit) => {
       kept.push(emit);
       await turn();
       emit('a', 1);
     };
-    expect(await calledWith(keepsEmit)).toEqual(['a']);
-    const keepsConnection: Map = async (emit) => {
+    expect(await callMap(keepsEmit)).toEqual(['a']);
+    const keepsConnection: MapFunction = async (emit) => {
       await turn();
       kept.push(new AsyncResource('Connection'));
       emit('a', 1);
     };
-    expect(await calledWith(keepsConnection)).toEqual(['a']);
+    expect(await callMap(keepsConnection)).toEqual(['a']);
   });
 });

@@ -12,13 +12,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Emit, Json, MapAnswer } from '../app.js';
-import { addAnswer } from './mapAnswer.js';
-import { collect } from './nodeCollect.js';
+import { emitReturnedPairs } from './mapAnswer.js';
+import { collectGarbage } from './nodeCollect.js';
 
 /** The upper limit of the growing poll interval, in ms. */
 const pauseMsMax = 100;
 /** The task fails if a call may still emit after this time, in ms. */
-const patienceMs = 60_000;
+const settleTimeoutMs = 60_000;
 
 const remedy = 'it must await all work that emits';
 
@@ -26,15 +26,15 @@ const remedy = 'it must await all work that emits';
 const context = new AsyncLocalStorage<object>();
 
 /** A call that started asynchronous work. */
-interface Call {
+interface AsyncCall {
   readonly emit: WeakRef<Emit<Json>>;
   readonly context: WeakRef<object>;
 }
 
 export class MapCalls {
   readonly #add: Emit<Json>;
-  #left: Call[] = [];
-  #late: Error | undefined;
+  #pendingCalls: AsyncCall[] = [];
+  #lateEmitError: Error | undefined;
 
   /** `add` receives the pairs of all calls. */
   constructor(add: Emit<Json>) {
@@ -43,40 +43,44 @@ export class MapCalls {
 
   /** Calls the map function, and resolves when its emitted and returned pairs have been added. */
   async call(map: (emit: Emit<Json>) => MapAnswer<Json>): Promise<void> {
-    const { emit, close } = this.#opened();
-    const own = {};
-    const begun = new Begun();
+    const { emit, close } = this.#openEmit();
+    const callContext = {};
+    const detector = new AsyncWorkDetector();
     try {
-      const adding = begun.during(() => context.run(own, () => addAnswer(map(emit), emit)));
+      const adding = detector.during(() =>
+        context.run(callContext, () => emitReturnedPairs(map(emit), emit)),
+      );
       // Close a synchronous call at once: an `await` could let a late emit slip through.
       if (adding !== undefined) await adding;
     } finally {
       close();
-      if (begun.isAny) this.#left.push({ emit: new WeakRef(emit), context: new WeakRef(own) });
+      if (detector.isDetected)
+        this.#pendingCalls.push({ emit: new WeakRef(emit), context: new WeakRef(callContext) });
     }
   }
 
   /**
    * Resolves when no call can emit any more. Rejects if one emitted late, with that call's stack.
    */
-  async over(): Promise<void> {
+  async settle(): Promise<void> {
     for (let pauseMs = 0, waitedMs = 0; ; pauseMs = Math.min(2 * pauseMs + 1, pauseMsMax)) {
-      if (this.#left.length > 0) await pause(pauseMs);
-      this.assertInTime();
-      if (this.#left.length === 0) return;
-      collectAll();
-      this.#left = this.#left.filter(mayEmit);
+      if (this.#pendingCalls.length > 0) await pause(pauseMs);
+      this.assertNoLateEmit();
+      if (this.#pendingCalls.length === 0) return;
+      forceCollection();
+      this.#pendingCalls = this.#pendingCalls.filter(mayEmit);
       waitedMs += pauseMs;
-      if (waitedMs > patienceMs) throw new Error(`map left asynchronous work running: ${remedy}`);
+      if (waitedMs > settleTimeoutMs)
+        throw new Error(`map left asynchronous work running: ${remedy}`);
     }
   }
 
   /** Throws if a pair was emitted late, in case the app swallowed the error from `emit`. */
-  assertInTime(): void {
-    if (this.#late !== undefined) throw this.#late;
+  assertNoLateEmit(): void {
+    if (this.#lateEmitError !== undefined) throw this.#lateEmitError;
   }
 
-  #opened(): { readonly emit: Emit<Json>; readonly close: () => void } {
+  #openEmit(): { readonly emit: Emit<Json>; readonly close: () => void } {
     let isOpen = true;
     const add = this.#add;
     return {
@@ -86,7 +90,7 @@ export class MapCalls {
           return;
         }
         const late = new Error(`map emitted a pair after it had returned: ${remedy}`);
-        this.#late ??= late;
+        this.#lateEmitError ??= late;
         throw late;
       },
       close: () => {
@@ -97,13 +101,13 @@ export class MapCalls {
 }
 
 /** Detects whether a function creates any async resources. */
-class Begun {
-  isAny = false;
+class AsyncWorkDetector {
+  isDetected = false;
 
   during<T>(run: () => T): T {
     const hook = createHook({
       init: () => {
-        this.isAny = true;
+        this.isDetected = true;
       },
     });
     hook.enable();
@@ -115,15 +119,15 @@ class Begun {
   }
 }
 
-function mayEmit(call: Call): boolean {
+function mayEmit(call: AsyncCall): boolean {
   return call.emit.deref() !== undefined && call.context.deref() !== undefined;
 }
 
 /** Collects garbage even without `--expose-gc`. Needed only after asynchronous map calls. */
-function collectAll(): void {
+function forceCollection(): void {
   if (globalThis.gc === undefined) {
     setFlagsFromString('--expose-gc');
     globalThis.gc = runInNewContext('gc') as NodeJS.GCFunction;
   }
-  collect();
+  collectGarbage();
 }

@@ -8,24 +8,31 @@ import { createReadStream, createWriteStream, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import type { MapReduceApp } from '../app.js';
-import { type Assignment, RecordFailure, reasonOf } from '../job/assignment.js';
+import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
-import { fileOf, type InputPart, placeIn, placeText, type Split, splitOf } from '../job/jobPlan.js';
+import {
+  fileOf,
+  formatLocation,
+  type InputPart,
+  locateRange,
+  type Split,
+  splitOf,
+} from '../job/jobPlan.js';
 import { placed } from '../node/nodeThrownPlace.js';
-import { RecordAtHand } from './currentRecord.js';
+import { CurrentRecord } from './currentRecord.js';
 import type { MapCalls } from './nodeMapCalls.js';
 import { readSplit } from './nodeSplit.js';
 import { SplitLines } from './nodeSplitLines.js';
 
-interface Mapping {
+interface MapContext {
   readonly calls: MapCalls;
   readonly app: MapReduceApp;
-  readonly record: RecordAtHand;
+  readonly record: CurrentRecord;
   readonly folder: JobFolder;
 }
 
 /** A split, with the file name that the app sees. */
-interface Piece {
+interface NamedSplit {
   /** The name passed to the map function. */
   readonly name: string;
   /** The split, whose `name` is the file's path. */
@@ -35,32 +42,32 @@ interface Piece {
 }
 
 /** Maps a task's input. Rejects with a {@link RecordFailure} if a record is to blame. */
-export async function mapInput(assignment: Assignment, mapping: Mapping): Promise<void> {
+export async function mapInput(assignment: Assignment, context: MapContext): Promise<void> {
   const { plan, task } = assignment;
   const split = splitOf(plan, task);
   const { path = split.name, parts } = fileOf(plan, task);
   try {
-    if (parts !== undefined) await mapParts(parts, assignment, mapping);
+    if (parts !== undefined) await mapParts(parts, assignment, context);
     else {
       const name = resolve(plan.inFolder, path);
-      await mapPiece({ name: split.name, split: { ...split, name } }, assignment, mapping);
+      await mapSplit({ name: split.name, split: { ...split, name } }, assignment, context);
     }
   } catch (error) {
-    const { range } = mapping.record;
+    const { range } = context.record;
     if (range === undefined) throw error;
     if (parts === undefined || plan.isSkipping) throw new RecordFailure(error, range);
     // The job's message only names the task, so add the file.
-    const place = placeText(placeIn(plan, task, range));
-    throw new Error(`${place}: ${reasonOf(placed(error))}`, { cause: error });
+    const location = formatLocation(locateRange(plan, task, range));
+    throw new Error(`${location}: ${errorMessageOf(placed(error))}`, { cause: error });
   } finally {
-    mapping.record.letGo();
+    context.record.clear();
   }
 }
 
 async function mapParts(
   parts: readonly InputPart[],
   assignment: Assignment,
-  mapping: Mapping,
+  context: MapContext,
 ): Promise<void> {
   const { plan, leftOut } = assignment;
   let offset = 0;
@@ -69,17 +76,17 @@ async function mapParts(
     const [from, to] = [offset, offset + Math.max(1, bytes)];
     offset = to;
     const split = { name: resolve(plan.inFolder, path), from: 0, to: bytes };
-    if (mapping.app.reads === 'lines' && isEncoded !== true) {
-      await mapPiece({ name, split, offset: from }, assignment, mapping);
+    if (context.app.reads === 'lines' && isEncoded !== true) {
+      await mapSplit({ name, split, offset: from }, assignment, context);
       continue;
     }
-    if (leftOut.some((one) => one.from === from)) continue;
-    mapping.record.take(from, to);
+    if (leftOut.some((range) => range.from === from)) continue;
+    context.record.set(from, to);
     // The whole file is the record, so lines are tracked separately and ignored.
-    const whole = { ...mapping, record: new RecordAtHand() };
-    if (isEncoded === true) await mapEncoded(part, assignment, whole);
-    else await mapPiece({ name, split }, assignment, whole);
-    mapping.record.letGo();
+    const fileContext = { ...context, record: new CurrentRecord() };
+    if (isEncoded === true) await mapEncoded(part, assignment, fileContext);
+    else await mapSplit({ name, split }, assignment, fileContext);
+    context.record.clear();
   }
 }
 
@@ -87,31 +94,31 @@ async function mapParts(
 async function mapEncoded(
   { name, path = name }: InputPart,
   assignment: Assignment,
-  mapping: Mapping,
+  context: MapContext,
 ): Promise<void> {
   const { plan, token } = assignment;
   const { encoding, splitBytes } = plan;
-  const plain = mapping.folder.plain(token);
+  const decodedPath = context.folder.decodedInput(token);
   const input = createReadStream(resolve(plan.inFolder, path));
-  const { plainBytes } = await import('../input/nodePlainBytes.js');
+  const { toPlainUtf8 } = await import('../input/nodePlainBytes.js');
   try {
-    const output = createWriteStream(plain);
-    await pipeline(plainBytes(input, { name, encoding }), output);
+    const output = createWriteStream(decodedPath);
+    await pipeline(toPlainUtf8(input, { name, encoding }), output);
     const bytes = output.bytesWritten;
-    const own = { ...assignment, leftOut: [] };
+    const withoutSkips = { ...assignment, leftOut: [] };
     for (let from = 0; from === 0 || from < bytes; from += splitBytes) {
-      const split = { name: plain, from, to: Math.min(bytes, from + splitBytes) };
-      await mapPiece({ name, split }, own, mapping);
+      const split = { name: decodedPath, from, to: Math.min(bytes, from + splitBytes) };
+      await mapSplit({ name, split }, withoutSkips, context);
     }
   } finally {
-    rmSync(plain, { force: true });
+    rmSync(decodedPath, { force: true });
   }
 }
 
-async function mapPiece(
-  { name, split, offset }: Piece,
+async function mapSplit(
+  { name, split, offset }: NamedSplit,
   { leftOut }: Assignment,
-  { calls, app, record }: Mapping,
+  { calls, app, record }: MapContext,
 ): Promise<void> {
   if (app.reads !== 'lines') {
     const contents = await readSplit({ ...split, title: name });
@@ -124,6 +131,6 @@ async function mapPiece(
   } finally {
     lines.close();
   }
-  record.letGo();
-  lines.assertRead();
+  record.clear();
+  lines.assertNoReadError();
 }

@@ -7,13 +7,13 @@ import { type Assignment, RecordFailure } from '../job/assignment.js';
 import { examplePlan } from '../job/examplePlan.fixture.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { LastGasp } from './nodeLastGasp.js';
-import { mapTask, type TaskSurroundings } from './nodeMapTask.js';
+import { mapTask, type TaskEnvironment } from './nodeMapTask.js';
 
 const input = 'one\ntwo\nthree\nfour\n';
 const two = { from: 4, to: 8 };
 const token = 7;
 /** A buffer size that spills after every pair. */
-const hardlyAny = 1;
+const tinyBufferBytes = 1;
 
 const root = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -26,23 +26,23 @@ beforeEach(() => {
   mkdirSync(folder.path);
 });
 
-type Given = Partial<Assignment> & Partial<TaskSurroundings>;
+type TaskOverrides = Partial<Assignment> & Partial<TaskEnvironment>;
 
 /** Runs a map task and returns the pairs that it wrote. */
-async function mapped(app: MapReduceApp, given: Given = {}): Promise<string[]> {
-  const { bytesMax = 1e6, lastGasp, leftOut = [], isCareful = false } = given;
+async function runMapTask(app: MapReduceApp, overrides: TaskOverrides = {}): Promise<string[]> {
+  const { bytesMax = 1e6, lastGasp, leftOut = [], isCareful = false } = overrides;
   const files = [{ name: 'f', bytes: input.length }];
   const plan = { ...examplePlan({ reduceCount: 2, inFolder }), files };
-  const begun = { stage: 'mapping', task: 0, token, plan, maps: [], reduces: [] } as const;
-  await mapTask({ ...begun, leftOut, isCareful }, { app, folder, bytesMax, lastGasp });
+  const assignment = { stage: 'mapping', task: 0, token, plan, maps: [], reduces: [] } as const;
+  await mapTask({ ...assignment, leftOut, isCareful }, { app, folder, bytesMax, lastGasp });
   const names = readdirSync(folder.path).filter((name) => name.startsWith('mr-'));
   const texts = names.map((name) => readFileSync(path.join(folder.path, name), 'utf8'));
   return texts.flatMap((text) => text.split('\n').slice(0, -1)).sort();
 }
 
 /** Runs a map task and returns its error. */
-function flawOf(app: MapReduceApp, given?: Given): Promise<unknown> {
-  return mapped(app, given).then(
+function errorOf(app: MapReduceApp, overrides?: TaskOverrides): Promise<unknown> {
+  return runMapTask(app, overrides).then(
     () => undefined,
     (error: unknown) => error,
   );
@@ -59,7 +59,7 @@ const lineByLine: LinesApp<number> = {
 function fails(): number {
   throw new Error('no good');
 }
-function* withoutTwo(lines: Iterable<string>): Generator<readonly [string, number]> {
+function* failingOnTwo(lines: Iterable<string>): Generator<readonly [string, number]> {
   for (const line of lines) yield [line, line === 'two' ? fails() : 1];
 }
 
@@ -67,31 +67,31 @@ describe('a map task', () => {
   it('writes the same pairs whether it reads lines or contents', async () => {
     const map = (_: string, contents: string) => [...linesOf(contents)].map(pairOf);
     const pairOf = (line: string) => [line, 1] as const;
-    const wanted = ['four\t1', 'one\t1', 'three\t1', 'two\t1'];
-    expect(await mapped({ map, reduce })).toEqual(wanted);
-    expect(await mapped(lineByLine)).toEqual(wanted);
+    const expected = ['four\t1', 'one\t1', 'three\t1', 'two\t1'];
+    expect(await runMapTask({ map, reduce })).toEqual(expected);
+    expect(await runMapTask(lineByLine)).toEqual(expected);
   });
 
   it('fails if its map emits after returning, and throws from that emit', async () => {
-    let told: unknown;
+    let emitError: unknown;
     const map: ContentsApp<number>['map'] = (_, contents, emit) => {
       setImmediate(() => {
         try {
           emit(contents, 1);
         } catch (error) {
-          told = error;
+          emitError = error;
         }
       });
     };
-    const flaw = await flawOf({ map, reduce });
-    expect(String(flaw)).toContain('after it had returned: it must await');
-    expect(String(told)).toBe(String(flaw));
+    const failure = await errorOf({ map, reduce });
+    expect(String(failure)).toContain('after it had returned: it must await');
+    expect(String(emitError)).toBe(String(failure));
   });
 
   it.each<[string, LinesApp<number>['map']]>([
-    ['throws', (_, lines) => [...withoutTwo(lines)]],
-    ['returns a generator', (_, lines) => withoutTwo(lines)],
-    ['is asynchronous', async (_, lines) => [...withoutTwo(lines)]],
+    ['throws', (_, lines) => [...failingOnTwo(lines)]],
+    ['returns a generator', (_, lines) => failingOnTwo(lines)],
+    ['is asynchronous', async (_, lines) => [...failingOnTwo(lines)]],
     [
       'emits an invalid pair',
       (_, lines, emit) => {
@@ -99,24 +99,24 @@ describe('a map task', () => {
       },
     ],
   ])('names the line if its map %s', async (_, map) => {
-    const flaw = await flawOf({ ...lineByLine, map });
-    expect(flaw).toBeInstanceOf(RecordFailure);
-    expect(flaw).toMatchObject({ record: two });
+    const failure = await errorOf({ ...lineByLine, map });
+    expect(failure).toBeInstanceOf(RecordFailure);
+    expect(failure).toMatchObject({ record: two });
   });
 
   it('skips the records that it is given', async () => {
-    const app: LinesApp<number> = { ...lineByLine, map: (_, lines) => withoutTwo(lines) };
-    expect(await mapped(app, { leftOut: [two] })).toEqual(['four\t1', 'one\t1', 'three\t1']);
+    const app: LinesApp<number> = { ...lineByLine, map: (_, lines) => failingOnTwo(lines) };
+    expect(await runMapTask(app, { leftOut: [two] })).toEqual(['four\t1', 'one\t1', 'three\t1']);
   });
 
   it.each<[string, Partial<LinesApp<number>>, number]>([
-    ['the partitioner during a spill', { partition: fails }, hardlyAny],
+    ['the partitioner during a spill', { partition: fails }, tinyBufferBytes],
     ['the comparator', { compare: fails, partition: () => 0 }, 600],
     ['the partitioner at the end', { partition: fails }, 1e6],
-  ])('blames no line for an error in %s', async (_, rest, bytesMax) => {
-    const flaw = await flawOf({ ...lineByLine, ...rest }, { bytesMax });
-    expect(flaw).toMatchObject({ message: 'no good' });
-    expect(flaw).not.toBeInstanceOf(RecordFailure);
+  ])('blames no line for an error in %s', async (_, appOverrides, bytesMax) => {
+    const failure = await errorOf({ ...lineByLine, ...appOverrides }, { bytesMax });
+    expect(failure).toMatchObject({ message: 'no good' });
+    expect(failure).not.toBeInstanceOf(RecordFailure);
   });
 
   it('still blames the line after a spill', async () => {
@@ -129,7 +129,7 @@ describe('a map task', () => {
         }
       },
     };
-    expect(await flawOf(app, { bytesMax: hardlyAny })).toMatchObject({ record: two });
+    expect(await errorOf(app, { bytesMax: tinyBufferBytes })).toMatchObject({ record: two });
   });
 
   it('fails if a spill fails, even if its map catches the error', async () => {
@@ -146,9 +146,9 @@ describe('a map task', () => {
         }
       },
     };
-    const flaw = await flawOf(app, { bytesMax: hardlyAny });
-    expect(flaw).toMatchObject({ code: 'EISDIR' });
-    expect(flaw).not.toBeInstanceOf(RecordFailure);
+    const failure = await errorOf(app, { bytesMax: tinyBufferBytes });
+    expect(failure).toMatchObject({ code: 'EISDIR' });
+    expect(failure).not.toBeInstanceOf(RecordFailure);
   });
 
   it.each([
@@ -156,18 +156,18 @@ describe('a map task', () => {
     [true, [0, 4, 8, 14, undefined]],
   ])(
     'writes a last gasp before each line only when tracking records: %s',
-    async (isCareful, all) => {
-      const noted: (number | undefined)[] = [];
-      class Noted extends LastGasp {
-        override note(record: { readonly from: number }): void {
-          noted.push(record.from);
+    async (isCareful, expectedOffsets) => {
+      const offsets: (number | undefined)[] = [];
+      class RecordingLastGasp extends LastGasp {
+        override write(record: { readonly from: number }): void {
+          offsets.push(record.from);
         }
-        override forget(): void {
-          noted.push(undefined);
+        override clear(): void {
+          offsets.push(undefined);
         }
       }
-      await mapped(lineByLine, { isCareful, lastGasp: new Noted(-1) });
-      expect(noted).toEqual(all);
+      await runMapTask(lineByLine, { isCareful, lastGasp: new RecordingLastGasp(-1) });
+      expect(offsets).toEqual(expectedOffsets);
     },
   );
 });

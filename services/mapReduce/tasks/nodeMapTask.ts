@@ -3,11 +3,11 @@ import { rmSync } from 'node:fs';
 import type { MapReduceApp } from '../app.js';
 import type { Assignment } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
-import { RecordAtHand } from './currentRecord.js';
+import { CurrentRecord } from './currentRecord.js';
 import { MapBuffer } from './mapBuffer.js';
 import { mergeRuns } from './mergeRuns.js';
-import { collect, lasting } from './nodeCollect.js';
-import { fewRuns } from './nodeFewRuns.js';
+import { collectGarbage, retainForJit } from './nodeCollect.js';
+import { premergeRuns } from './nodeFewRuns.js';
 import type { LastGasp } from './nodeLastGasp.js';
 import { MapCalls } from './nodeMapCalls.js';
 import { mapInput } from './nodeMapInput.js';
@@ -17,10 +17,10 @@ import type { Runs } from './pairBuffer.js';
 import { keyOrder } from './pairLine.js';
 
 /** With a smaller buffer than this, in bytes, garbage is not collected after each spill. */
-const collectedBytesMin = 4 * 1024 * 1024;
+const collectAfterSpillBytesMin = 4 * 1024 * 1024;
 
 /** The resources that a task runs with. */
-export interface TaskSurroundings {
+export interface TaskEnvironment {
   readonly app: MapReduceApp;
   readonly folder: JobFolder;
   /** The approximate size of the buffer for pairs, in bytes. */
@@ -33,12 +33,12 @@ export interface TaskSurroundings {
  * Resolves when all intermediate files are durable. Rejects with the app's error, as a {@link
  * RecordFailure} if a record caused it.
  */
-export async function mapTask(assignment: Assignment, around: TaskSurroundings): Promise<void> {
+export async function mapTask(assignment: Assignment, environment: TaskEnvironment): Promise<void> {
   const { plan, token } = assignment;
-  const { app, folder, bytesMax } = around;
-  const record = recordAtHand(assignment, around.lastGasp);
+  const { app, folder, bytesMax } = environment;
+  const record = createCurrentRecord(assignment, environment.lastGasp);
   const spills: (readonly string[])[] = [];
-  const buffer = lasting(
+  const buffer = retainForJit(
     new MapBuffer(record, {
       app,
       parts: plan.reduceCount,
@@ -49,17 +49,17 @@ export async function mapTask(assignment: Assignment, around: TaskSurroundings):
         spills.push(paths);
       },
       onSpilled: () => {
-        if (bytesMax >= collectedBytesMin) collect();
+        if (bytesMax >= collectAfterSpillBytesMin) collectGarbage();
       },
     }),
   );
   const calls = new MapCalls(buffer.add);
   try {
     await mapInput(assignment, { calls, app, record, folder });
-    buffer.assertKept();
-    await writeMerged(buffer.take(), spills, assignment, around);
+    buffer.assertNoSpillError();
+    await writeMerged(buffer.take(), spills, assignment, environment);
     buffer.clear();
-    await calls.over();
+    await calls.settle();
   } finally {
     buffer.clear();
   }
@@ -67,29 +67,29 @@ export async function mapTask(assignment: Assignment, around: TaskSurroundings):
 
 /** Merges the spilled runs and the buffered pairs into the intermediate files. */
 async function writeMerged(
-  lasts: Runs,
+  bufferedRuns: Runs,
   spills: readonly (readonly string[])[],
   { task, token }: Assignment,
-  { app, folder }: TaskSurroundings,
+  { app, folder }: TaskEnvironment,
 ): Promise<void> {
   const order = keyOrder(app);
-  const paths = lasts.map((_, part) => folder.intermediate(task, part, token));
+  const paths = bufferedRuns.map((_, part) => folder.intermediate(task, part, token));
   await writeFiles(paths, folder.path, (files) => {
     files.forEach((file, part) => {
-      const own = spills.map((spill) => spill[part]!);
-      const merged = (number: number) => folder.spill(token, spills.length + number, part);
-      const few = fewRuns(own, { order, merged });
-      file.writePairs(mergeRuns([...few.paths.map(readRun), lasts[part]!], order));
-      for (const path of [...own, ...few.made]) rmSync(path, { force: true });
+      const spilledPaths = spills.map((spill) => spill[part]!);
+      const mergedPath = (index: number) => folder.spill(token, spills.length + index, part);
+      const premerged = premergeRuns(spilledPaths, { order, mergedPath });
+      file.writePairs(mergeRuns([...premerged.paths.map(readRun), bufferedRuns[part]!], order));
+      for (const path of [...spilledPaths, ...premerged.created]) rmSync(path, { force: true });
     });
   });
 }
 
 /** Writes a last gasp only after an earlier failure, because it costs a system call per record. */
-function recordAtHand({ token, isCareful }: Assignment, lastGasp?: LastGasp): RecordAtHand {
-  if (lastGasp === undefined || !isCareful) return new RecordAtHand();
-  return new RecordAtHand((range) => {
-    if (range === undefined) lastGasp.forget();
-    else lastGasp.note({ token, ...range });
+function createCurrentRecord({ token, isCareful }: Assignment, lastGasp?: LastGasp): CurrentRecord {
+  if (lastGasp === undefined || !isCareful) return new CurrentRecord();
+  return new CurrentRecord((range) => {
+    if (range === undefined) lastGasp.clear();
+    else lastGasp.write({ token, ...range });
   });
 }

@@ -1,11 +1,11 @@
 /** Runs one job's map, reduce and publish tasks on the file system. */
 
-import { checkingInput } from '../input/nodeCheckingInput.js';
+import { withInputCheck } from '../input/nodeCheckingInput.js';
 import type { Assignment, Perform } from '../job/assignment.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { loadApp } from '../node/nodeLoadApp.js';
-import { tellingPlace } from '../node/nodeThrownPlace.js';
-import { collect } from './nodeCollect.js';
+import { withErrorLocations } from '../node/nodeThrownPlace.js';
+import { collectGarbage } from './nodeCollect.js';
 import type { LastGasp } from './nodeLastGasp.js';
 import { mapTask } from './nodeMapTask.js';
 import { publish } from './nodePublish.js';
@@ -23,11 +23,11 @@ export interface PerformOptions {
 }
 
 /** Returns the function that runs the job's tasks. An app's module is imported only once. */
-export function perform(options: PerformOptions): Perform {
-  return checkingInput(tellingPlace((assignment) => doTask(assignment, options)));
+export function createTaskRunner(options: PerformOptions): Perform {
+  return withInputCheck(withErrorLocations((assignment) => runTask(assignment, options)));
 }
 
-async function doTask(
+async function runTask(
   assignment: Assignment,
   { jobName, bytesMax = bytesMaxDefault, lastGasp }: PerformOptions,
 ): Promise<void> {
@@ -39,6 +39,6 @@ async function doTask(
   try {
     await task(assignment, { app, folder, bytesMax, lastGasp });
   } finally {
-    collect();
+    collectGarbage();
   }
 }

@@ -13,11 +13,11 @@ it.each([
   ['a\t1\nb\t2\n', ['a 1', 'b 2']],
   ['a\t1\nb\t2', ['a 1', 'b 2']],
   [`a\t1\nb\t"${'x'.repeat(100_000)}"`, ['a 1', `b "${'x'.repeat(100_000)}"`]],
-])('the last line of standard input needs no terminator: %#', (text, wanted) => {
+])('the last line of standard input needs no terminator: %#', (text, expected) => {
   const file = path.join(folder, 'input');
   writeFileSync(file, text);
   const descriptor = openSync(file, 'r');
   const pairs = readPairs(() => pipeSource(descriptor));
-  expect(Array.from(pairs, ({ key, values }) => `${key} ${values}`)).toEqual(wanted);
+  expect(Array.from(pairs, ({ key, values }) => `${key} ${values}`)).toEqual(expected);
   closeSync(descriptor);
 });

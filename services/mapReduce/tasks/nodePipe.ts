@@ -7,35 +7,35 @@ import type { ByteSource } from './nodeReadRun.js';
 
 const lineEnd = 10;
 /** The retry delay for a non-blocking pipe that has no data, in ms. */
-const againMs = 5;
+const retryDelayMs = 5;
 
 /** A byte source over a descriptor that nothing else may read. Does not close the descriptor. */
 export function pipeSource(descriptor = 0): ByteSource {
-  let last = lineEnd;
+  let lastByte = lineEnd;
   return {
     name: 'the input',
-    read(bytes, at) {
-      const count = readSome(descriptor, bytes, at);
-      if (count > 0) last = bytes[at + count - 1]!;
-      if (count > 0 || last === lineEnd) return count;
+    read(bytes, offset) {
+      const count = readSome(descriptor, bytes, offset);
+      if (count > 0) lastByte = bytes[offset + count - 1]!;
+      if (count > 0 || lastByte === lineEnd) return count;
       // Supply the last line's missing terminator.
-      last = lineEnd;
-      bytes[at] = lineEnd;
+      lastByte = lineEnd;
+      bytes[offset] = lineEnd;
       return 1;
     },
     close() {},
   };
 }
 
-function readSome(descriptor: number, bytes: Buffer, at: number): number {
+function readSome(descriptor: number, bytes: Buffer, offset: number): number {
   for (;;) {
     try {
-      return readSync(descriptor, bytes, at, bytes.length - at, null);
+      return readSync(descriptor, bytes, offset, bytes.length - offset, null);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code === 'EOF') return 0;
       if (code !== 'EAGAIN') throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, againMs);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retryDelayMs);
     }
   }
 }

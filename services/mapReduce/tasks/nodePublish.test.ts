@@ -16,7 +16,7 @@ import { JobFolder } from '../job/jobFolder.js';
 import { publish } from './nodePublish.js';
 
 let folder: JobFolder;
-const last: Assignment = {
+const publishTask: Assignment = {
   stage: 'publishing',
   task: 0,
   token: 9,
@@ -30,9 +30,9 @@ const last: Assignment = {
 beforeEach(() => {
   folder = new JobFolder(mkdtempSync(path.join(tmpdir(), 'raftchart-')), 'job');
   mkdirSync(folder.path);
-  writeFileSync(folder.attempted(0, 5), 'right');
-  writeFileSync(folder.attempted(1, 7), 'right too');
-  writeFileSync(folder.attempted(1, 6), 'from a losing attempt');
+  writeFileSync(folder.attemptOutput(0, 5), 'right');
+  writeFileSync(folder.attemptOutput(1, 7), 'right too');
+  writeFileSync(folder.attemptOutput(1, 6), 'from a losing attempt');
 });
 afterEach(() => rmSync(folder.outFolder, { recursive: true, force: true }));
 
@@ -44,31 +44,31 @@ function published(): string[] {
 
 describe('the publication', () => {
   it('moves the outputs of the winning attempts and leaves nothing else', async () => {
-    await publish(last, folder);
+    await publish(publishTask, folder);
     expect(published()).toEqual(['right', 'right too']);
   });
 
   it('is idempotent', async () => {
-    await publish(last, folder);
-    await publish(last, folder);
+    await publish(publishTask, folder);
+    await publish(publishTask, folder);
     expect(published()).toEqual(['right', 'right too']);
   });
 
   it('finishes what another worker has begun', async () => {
-    renameSync(folder.attempted(0, 5), folder.output(0));
-    await publish(last, folder);
+    renameSync(folder.attemptOutput(0, 5), folder.output(0));
+    await publish(publishTask, folder);
     expect(published()).toEqual(['right', 'right too']);
   });
 
   it('moves nothing if a foreign file occupies an output path', async () => {
     writeFileSync(folder.output(1), 'foreign file');
-    await expect(publish(last, folder)).rejects.toThrow('is not overwritten');
+    await expect(publish(publishTask, folder)).rejects.toThrow('is not overwritten');
     expect(readdirSync(folder.outFolder)).toEqual(['.mapreduce-job', 'mr-out-1']);
     expect(readFileSync(folder.output(1), 'utf8')).toBe('foreign file');
   });
 
   it('fails if an output is missing', async () => {
-    rmSync(folder.attempted(1, 7));
-    await expect(publish(last, folder)).rejects.toThrow('ENOENT');
+    rmSync(folder.attemptOutput(1, 7));
+    await expect(publish(publishTask, folder)).rejects.toThrow('ENOENT');
   });
 });

@@ -13,12 +13,12 @@ export async function publish({ reduces }: Assignment, folder: JobFolder): Promi
   reduces.forEach((token, reduce) => {
     const output = folder.output(reduce);
     // The order of checks matters: after a concurrent worker's rename, the source is gone.
-    if (existsSync(output) && existsSync(folder.attempted(reduce, token))) {
+    if (existsSync(output) && existsSync(folder.attemptOutput(reduce, token))) {
       throw new Error(`${output} was created by another program and is not overwritten`);
     }
   });
   reduces.forEach((token, reduce) => {
-    const [from, to] = [folder.attempted(reduce, token), folder.output(reduce)];
+    const [from, to] = [folder.attemptOutput(reduce, token), folder.output(reduce)];
     try {
       renameSync(from, to);
     } catch (error) {

@@ -11,31 +11,31 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const long = (length: number) => JSON.stringify('ä'.repeat(length));
 const entries: readonly KeyValues[] = [
-  ...[1, 100_000, 3, 32_766, 32_767, 32_768, 300_000, 0].map((length, at) => ({
-    key: `k${at}`,
+  ...[1, 100_000, 3, 32_766, 32_767, 32_768, 300_000, 0].map((length, index) => ({
+    key: `k${index}`,
     values: long(length),
   })),
-  ...Array.from({ length: 20_000 }, (_, at) => ({ key: `m${at}`, values: `${at}` })),
+  ...Array.from({ length: 20_000 }, (_, index) => ({ key: `m${index}`, values: `${index}` })),
   { key: 'long key'.repeat(50_000), values: '1' },
   { key: 'quoted\n'.repeat(20_000), values: long(100_000) },
   { key: 'last', values: '1,2' },
 ];
 
-function written(name: string, of: readonly KeyValues[]): string {
+function writeRunFile(name: string, runEntries: readonly KeyValues[]): string {
   const path = join(folder, name);
-  writeRun(path, of);
+  writeRun(path, runEntries);
   return path;
 }
 
 describe('a run in a file', () => {
   it('is read back intact, even with lines longer than the buffer', () => {
-    const path = written('whole', entries);
+    const path = writeRunFile('whole', entries);
     const read = Array.from(readRun(path), ({ key, values }) => ({ key, values }));
     expect(read).toEqual(entries);
   });
 
   it('can be read without requesting the values', () => {
-    const path = written('keys', entries);
+    const path = writeRunFile('keys', entries);
     expect(Array.from(readRun(path), ({ key }) => key)).toEqual(entries.map(({ key }) => key));
   });
 
@@ -44,14 +44,14 @@ describe('a run in a file', () => {
       { key: 'a', values: long(100_000) },
       { key: 'b', values: '2' },
     ];
-    const run = readRun(written('two', two));
+    const run = readRun(writeRunFile('two', two));
     const [first, second] = [run.next().value!, run.next().value!];
     expect(first.values).toBe('');
     expect(second.values).toBe('2');
   });
 
   it('is closed if the reader stops early', () => {
-    const run = readRun(written('enough', entries));
+    const run = readRun(writeRunFile('enough', entries));
     run.next();
     const openFiles = () => readdirSync('/proc/self/fd').length;
     const before = process.platform === 'linux' ? openFiles() : 1;
@@ -70,6 +70,6 @@ describe('a run in a file', () => {
   );
 
   it('may be empty', () => {
-    expect([...readRun(written('empty', []))]).toEqual([]);
+    expect([...readRun(writeRunFile('empty', []))]).toEqual([]);
   });
 });

@@ -3,11 +3,11 @@
  * the buffer are read on demand.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { collectRead, lasting } from './nodeCollect.js';
+import { collectAfterReading, retainForJit } from './nodeCollect.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
 
 /** The size of the read buffer, in bytes. */
-const pieceBytes = 64 * 1024;
+const bufferBytes = 64 * 1024;
 /** The maximum line length, in bytes. */
 const lineBytesMax = 256 * 1024 * 1024;
 
@@ -18,7 +18,7 @@ export interface ByteSource {
   /** The source's name, for error messages. */
   readonly name: string;
   /** Reads into `bytes` from `offset` on. Returns the byte count, or 0 at the end. */
-  read(bytes: Buffer, at: number): number;
+  read(bytes: Buffer, offset: number): number;
   close(): void;
 }
 
@@ -28,7 +28,7 @@ export function readRun(path: string): Generator<KeyValues> {
     const descriptor = openSync(path, 'r');
     return {
       name: path,
-      read: (bytes, at) => readSync(descriptor, bytes, at, bytes.length - at, null),
+      read: (bytes, offset) => readSync(descriptor, bytes, offset, bytes.length - offset, null),
       close: () => closeSync(descriptor),
     };
   });
@@ -39,66 +39,66 @@ export function readRun(path: string): Generator<KeyValues> {
  * the last line has no terminator.
  */
 export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
-  const file = lasting(new HeldBytes(open()));
+  const buffer = retainForJit(new ReadBuffer(open()));
   try {
-    for (let isMore = true; isMore; ) {
-      isMore = file.read();
+    for (let hasMore = true; hasMore; ) {
+      hasMore = buffer.read();
       // Also at the end of the input, because lines may be buffered after a long one.
-      const text = file.takeThroughLast(lineEnd);
+      const text = buffer.takeThroughLast(lineEnd);
       for (let from = 0; from < text.length; ) {
         const end = text.indexOf('\n', from);
         yield parsePairLine(text.slice(from, end));
         from = end + 1;
       }
-      if (text !== '' || !file.isFull) continue;
-      if (file.has(tab)) yield* longLine(file);
-      else file.grow();
+      if (text !== '' || !buffer.isFull) continue;
+      if (buffer.has(tab)) yield* longLine(buffer);
+      else buffer.grow();
     }
-    file.assertEmpty();
+    buffer.assertEmpty();
   } finally {
-    file.close();
+    buffer.close();
   }
 }
 
 /** Yields a line that exceeds the buffer. At least its key must be buffered. */
-function* longLine(file: HeldBytes): Generator<KeyValues> {
-  const { key } = parsePairLine(file.takeThroughFirst(tab));
+function* longLine(buffer: ReadBuffer): Generator<KeyValues> {
+  const { key } = parsePairLine(buffer.takeThroughFirst(tab));
   let values: string | undefined;
   yield {
     key,
     get values() {
-      return (values ??= file.takeLine());
+      return (values ??= buffer.takeLine());
     },
   };
   // A late reader gets an empty string, not the values of another line.
-  values ??= file.skipLine();
+  values ??= buffer.skipLine();
 }
 
 /** A buffer of bytes that have been read but not consumed. */
-class HeldBytes {
+class ReadBuffer {
   readonly #source: ByteSource;
-  #bytes = Buffer.allocUnsafe(pieceBytes);
-  #held = 0;
+  #bytes = Buffer.allocUnsafe(bufferBytes);
+  #length = 0;
 
   constructor(source: ByteSource) {
     this.#source = source;
   }
 
   get isFull(): boolean {
-    return this.#held === this.#bytes.length;
+    return this.#length === this.#bytes.length;
   }
 
   /** Reads more bytes, and returns false at the end. The buffer must not be full. */
   read(): boolean {
-    const count = this.#source.read(this.#bytes, this.#held);
-    this.#held += count;
-    collectRead(count);
+    const count = this.#source.read(this.#bytes, this.#length);
+    this.#length += count;
+    collectAfterReading(count);
     return count > 0;
   }
 
   /** Consumes text through the last occurrence of `byte`. Empty if there is none. */
   takeThroughLast(byte: number): string {
-    return this.#take(this.#held === 0 ? 0 : this.#bytes.lastIndexOf(byte, this.#held - 1) + 1);
+    return this.#take(this.#length === 0 ? 0 : this.#bytes.lastIndexOf(byte, this.#length - 1) + 1);
   }
 
   has(byte: number): boolean {
@@ -113,7 +113,7 @@ class HeldBytes {
   /** Consumes the rest of the current line, reading more bytes as needed. */
   takeLine(): string {
     const parts: Buffer[] = [];
-    this.#passLine((part) => parts.push(Buffer.from(part)));
+    this.#consumeLine((part) => parts.push(Buffer.from(part)));
     return Buffer.concat(parts).toString(
       'utf8',
       0,
@@ -122,29 +122,29 @@ class HeldBytes {
   }
 
   skipLine(): '' {
-    this.#passLine(() => {});
+    this.#consumeLine(() => {});
     return '';
   }
 
   grow(): void {
     const { length } = this.#bytes;
     if (length >= lineBytesMax) throw this.#tooLong();
-    this.#hold(Buffer.allocUnsafe(2 * length), 0);
+    this.#moveInto(Buffer.allocUnsafe(2 * length), 0);
   }
 
   assertEmpty(): void {
-    if (this.#held > 0) throw new Error(`${this.#source.name} ends in the middle of a line`);
+    if (this.#length > 0) throw new Error(`${this.#source.name} ends in the middle of a line`);
   }
 
   close(): void {
     this.#source.close();
   }
 
-  #passLine(pass: (part: Buffer) => void): void {
+  #consumeLine(onChunk: (part: Buffer) => void): void {
     for (let length = 0; length < lineBytesMax; ) {
       const end = this.#endOf(lineEnd);
-      const to = end > 0 ? end : this.#held;
-      pass(this.#bytes.subarray(0, to));
+      const to = end > 0 ? end : this.#length;
+      onChunk(this.#bytes.subarray(0, to));
       this.#drop(to);
       if (end > 0) return;
       length += to;
@@ -154,7 +154,7 @@ class HeldBytes {
   }
 
   #endOf(byte: number): number {
-    return this.#bytes.subarray(0, this.#held).indexOf(byte) + 1;
+    return this.#bytes.subarray(0, this.#length).indexOf(byte) + 1;
   }
 
   #take(to: number): string {
@@ -164,15 +164,15 @@ class HeldBytes {
   }
 
   #drop(count: number): void {
-    const isLarge = this.#bytes.length > pieceBytes && this.#held - count < pieceBytes;
-    this.#hold(isLarge ? Buffer.allocUnsafe(pieceBytes) : this.#bytes, count);
+    const isLarge = this.#bytes.length > bufferBytes && this.#length - count < bufferBytes;
+    this.#moveInto(isLarge ? Buffer.allocUnsafe(bufferBytes) : this.#bytes, count);
   }
 
   /** Moves the unconsumed bytes, from offset `from` on, to the start of `bytes`. */
-  #hold(bytes: Buffer<ArrayBuffer>, from: number): void {
-    this.#bytes.copy(bytes, 0, from, this.#held);
+  #moveInto(bytes: Buffer<ArrayBuffer>, from: number): void {
+    this.#bytes.copy(bytes, 0, from, this.#length);
     this.#bytes = bytes;
-    this.#held -= from;
+    this.#length -= from;
   }
 
   #tooLong(): Error {

@@ -4,26 +4,32 @@ import type { MapReduceApp } from '../app.js';
 import type { Assignment } from '../job/assignment.js';
 import { skippedToken } from '../job/jobTasks.js';
 import { groupPairs, mergeRuns } from './mergeRuns.js';
-import { fewRuns } from './nodeFewRuns.js';
-import type { TaskSurroundings } from './nodeMapTask.js';
+import { premergeRuns } from './nodeFewRuns.js';
+import type { TaskEnvironment } from './nodeMapTask.js';
 import { readRun } from './nodeReadRun.js';
 import { type RunFile, writeFiles } from './nodeRunFile.js';
 import { type KeyValues, keyOrder, outputLines } from './pairLine.js';
 
 /** Resolves when the output is durable. Rejects with the app's error. */
-export async function reduceTask(assignment: Assignment, around: TaskSurroundings): Promise<void> {
+export async function reduceTask(
+  assignment: Assignment,
+  environment: TaskEnvironment,
+): Promise<void> {
   const { task, token, maps, plan } = assignment;
-  const { app, folder } = around;
+  const { app, folder } = environment;
   const inputs = maps.flatMap((mapToken, map) =>
     mapToken === skippedToken ? [] : [folder.intermediate(map, task, mapToken)],
   );
   const order = keyOrder(app);
-  const few = fewRuns(inputs, { order, merged: (number) => folder.spill(token, number, task) });
-  const pairs = mergeRuns(few.paths.map(readRun), order);
-  await writeFiles([folder.attempted(task, token)], folder.path, ([output]) =>
+  const premerged = premergeRuns(inputs, {
+    order,
+    mergedPath: (index) => folder.spill(token, index, task),
+  });
+  const pairs = mergeRuns(premerged.paths.map(readRun), order);
+  await writeFiles([folder.attemptOutput(task, token)], folder.path, ([output]) =>
     reduceInto(output!, pairs, app, plan.separator),
   );
-  for (const path of few.made) rmSync(path, { force: true });
+  for (const path of premerged.created) rmSync(path, { force: true });
 }
 
 async function reduceInto(
@@ -34,8 +40,8 @@ async function reduceInto(
 ): Promise<void> {
   for (const { key, values } of groupPairs(pairs)) {
     // Await only real promises, because there may be millions of keys.
-    const answer = app.reduce(key, values);
-    const lines = outputLines(key, answer instanceof Promise ? await answer : answer, separator);
+    const result = app.reduce(key, values);
+    const lines = outputLines(key, result instanceof Promise ? await result : result, separator);
     for (const line of lines) output.write(line);
   }
 }

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { partName, writeFiles } from './nodeRunFile.js';
+import { temporaryPath, writeFiles } from './nodeRunFile.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'raftchart-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -22,7 +22,7 @@ describe('a run in a file', () => {
     const path = join(folder, 'pairs');
     await writeFiles([path], folder, ([file]) => {
       file!.writePairs([{ key: 'a', values: '1,2' }]);
-      expect(readFileSync(partName(path), 'utf8')).toBe('a\t1,2\n');
+      expect(readFileSync(temporaryPath(path), 'utf8')).toBe('a\t1,2\n');
     });
   });
 });

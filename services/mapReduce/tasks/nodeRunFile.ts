@@ -2,14 +2,14 @@
 import { closeSync, fsync, openSync, renameSync, writeSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { lasting } from './nodeCollect.js';
+import { retainForJit } from './nodeCollect.js';
 import { type KeyValues, pairLine } from './pairLine.js';
 
 /** The size of the write buffer, in characters. */
-const pieceLength = 64 * 1024;
+const bufferLength = 64 * 1024;
 
 /** The temporary name of a file while it is being written. */
-export function partName(path: string): string {
+export function temporaryPath(path: string): string {
   return `${path}.part`;
 }
 
@@ -23,13 +23,13 @@ export class RunFile {
 
   constructor(path: string) {
     this.path = path;
-    this.#descriptor = openSync(partName(path), 'w');
+    this.#descriptor = openSync(temporaryPath(path), 'w');
   }
 
   write(text: string): void {
     this.#texts.push(text);
     this.#length += text.length;
-    if (this.#length >= pieceLength) this.#flush();
+    if (this.#length >= bufferLength) this.#flush();
   }
 
   /** Writes pairs and flushes, because a thousand files may be open at once. */
@@ -43,14 +43,14 @@ export class RunFile {
     this.#flush();
     await promisify(fsync)(this.#descriptor);
     this.#close();
-    await rename(partName(this.path), this.path);
+    await rename(temporaryPath(this.path), this.path);
   }
 
   /** Renames the file without syncing, so it may not survive a machine crash. */
   close(): void {
     this.#flush();
     this.#close();
-    renameSync(partName(this.path), this.path);
+    renameSync(temporaryPath(this.path), this.path);
   }
 
   /** Closes the file under its temporary name, unless it is already committed or closed. */
@@ -67,7 +67,8 @@ export class RunFile {
     const bytes = Buffer.from(this.#texts.join(''));
     this.#texts = [];
     this.#length = 0;
-    for (let at = 0; at < bytes.length; ) at += writeSync(this.#descriptor, bytes, at);
+    for (let offset = 0; offset < bytes.length; )
+      offset += writeSync(this.#descriptor, bytes, offset);
   }
 }
 
@@ -92,7 +93,7 @@ export async function writeFiles(
 ): Promise<void> {
   const files: RunFile[] = [];
   try {
-    for (const path of paths) files.push(lasting(new RunFile(path)));
+    for (const path of paths) files.push(retainForJit(new RunFile(path)));
     await write(files);
     await Promise.all(files.map((file) => file.commit()));
   } finally {

@@ -9,7 +9,7 @@ import { readSplit } from './nodeSplit.js';
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-async function pieces(text: string, splitBytes: number): Promise<(string | undefined)[]> {
+async function readSplits(text: string, splitBytes: number): Promise<(string | undefined)[]> {
   const name = path.join(folder, 'input');
   writeFileSync(name, text);
   const plan = {
@@ -25,19 +25,19 @@ describe('the splits of a file', () => {
 
   it.each(texts)('concatenate to %j for any split size', async (text) => {
     for (let splitBytes = 1; splitBytes <= Buffer.byteLength(text) + 1; splitBytes++) {
-      const found = await pieces(text, splitBytes);
-      expect(found.map((piece) => piece ?? '').join('')).toBe(text);
-      const whole = found.filter((piece) => piece !== undefined && piece !== '');
-      for (const piece of whole.slice(0, -1)) expect(piece).toMatch(/\n$/u);
+      const splits = await readSplits(text, splitBytes);
+      expect(splits.map((split) => split ?? '').join('')).toBe(text);
+      const nonEmpty = splits.filter((split) => split !== undefined && split !== '');
+      for (const split of nonEmpty.slice(0, -1)) expect(split).toMatch(/\n$/u);
     }
   });
 
   it('are undefined if no line starts in them', async () => {
-    expect(await pieces('long line\nx\n', 4)).toEqual(['long line\n', undefined, 'x\n']);
+    expect(await readSplits('long line\nx\n', 4)).toEqual(['long line\n', undefined, 'x\n']);
   });
 
   it('extend to the end of a line that is longer than the lookahead', async () => {
     const line = `${'x'.repeat(200_000)}\n`;
-    expect(await pieces(`${line}y\n`, 30_000)).toContain(line);
+    expect(await readSplits(`${line}y\n`, 30_000)).toContain(line);
   });
 });

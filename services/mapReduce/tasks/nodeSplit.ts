@@ -1,11 +1,11 @@
 /** Reads an input split as one string: all complete lines that start within its range. */
 import { isAscii } from 'node:buffer';
 import { type FileHandle, open } from 'node:fs/promises';
-import { assertUtf8, withoutMark } from '../input/nodeUtf8.js';
+import { assertUtf8, stripBom } from '../input/nodeUtf8.js';
 import type { Split } from '../job/jobPlan.js';
 
 /** The read size while searching for the end of the last line, in bytes. */
-const furtherBytes = 64 * 1024;
+const lookaheadBytes = 64 * 1024;
 /** The last line may extend this many bytes beyond the split. */
 const lineBytesMax = 128 * 1024 * 1024;
 
@@ -26,43 +26,43 @@ export async function readSplit(split: TitledSplit): Promise<string | undefined>
     const begin = Math.max(0, from - 1);
     const length = to - begin;
     // Extra space for the rest of the last line usually avoids a copy.
-    const room = Buffer.allocUnsafe(length + furtherBytes);
-    const bytes = room.subarray(0, await fill(file, room, begin));
+    const buffer = Buffer.allocUnsafe(length + lookaheadBytes);
+    const bytes = buffer.subarray(0, await fill(file, buffer, begin));
     const first = from === 0 ? 0 : bytes.indexOf(lineEnd) + 1;
     if (from > 0 && (first === 0 || first >= length)) return undefined;
     const end = bytes.indexOf(lineEnd, Math.max(0, length - 1)) + 1;
-    const textOf = (held: Buffer, to: number): string =>
-      checkedText(held.subarray(first, to), title, begin + first);
+    const textOf = (source: Buffer, to: number): string =>
+      decodeChecked(source.subarray(first, to), title, begin + first);
     if (end > 0) return textOf(bytes, end);
-    const isAll = bytes.length < room.length;
-    const whole = isAll ? bytes : await withLineEnd(file, bytes, begin, title);
-    return textOf(whole, whole.length);
+    const isAtEndOfFile = bytes.length < buffer.length;
+    const extended = isAtEndOfFile ? bytes : await extendToLineEnd(file, bytes, begin, title);
+    return textOf(extended, extended.length);
   } finally {
     await file.close();
   }
 }
 
 /** Decodes and validates UTF-8. Checking for pure ASCII first is faster than always decoding. */
-function checkedText(bytes: Buffer, name: string, from: number): string {
+function decodeChecked(bytes: Buffer, name: string, from: number): string {
   if (isAscii(bytes)) return bytes.toString('latin1');
   const text = bytes.toString('utf8');
   assertUtf8(text, bytes, name, from);
-  return from === 0 ? withoutMark(text) : text;
+  return from === 0 ? stripBom(text) : text;
 }
 
 /** Reads until the buffer is full or the file ends, and returns the byte count. */
 async function fill(file: FileHandle, bytes: Buffer, position: number): Promise<number> {
-  let held = 0;
-  while (held < bytes.length) {
-    const { bytesRead } = await file.read(bytes, held, bytes.length - held, position + held);
+  let filled = 0;
+  while (filled < bytes.length) {
+    const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, position + filled);
     if (bytesRead === 0) break;
-    held += bytesRead;
+    filled += bytesRead;
   }
-  return held;
+  return filled;
 }
 
 /** Extends `bytes` to the end of its last line. */
-async function withLineEnd(
+async function extendToLineEnd(
   file: FileHandle,
   bytes: Buffer<ArrayBuffer>,
   begin: number,
@@ -70,12 +70,12 @@ async function withLineEnd(
 ): Promise<Buffer<ArrayBuffer>> {
   const parts = [bytes];
   for (let length = bytes.length; length - bytes.length < lineBytesMax; ) {
-    const more = Buffer.allocUnsafe(furtherBytes);
-    const held = await fill(file, more, begin + length);
-    const end = more.subarray(0, held).indexOf(lineEnd) + 1;
-    parts.push(more.subarray(0, end > 0 ? end : held));
-    if (end > 0 || held < more.length) return Buffer.concat(parts);
-    length += held;
+    const more = Buffer.allocUnsafe(lookaheadBytes);
+    const filled = await fill(file, more, begin + length);
+    const end = more.subarray(0, filled).indexOf(lineEnd) + 1;
+    parts.push(more.subarray(0, end > 0 ? end : filled));
+    if (end > 0 || filled < more.length) return Buffer.concat(parts);
+    length += filled;
   }
   throw new Error(`${name} has a line of more than ${lineBytesMax} bytes`);
 }

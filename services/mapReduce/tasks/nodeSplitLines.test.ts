@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { linesOf } from '../app.js';
 import type { ByteRange } from '../job/jobPlan.js';
-import { RecordAtHand } from './currentRecord.js';
+import { CurrentRecord } from './currentRecord.js';
 import { readSplit } from './nodeSplit.js';
 import { SplitLines } from './nodeSplitLines.js';
 
@@ -15,25 +15,25 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const name = path.join(folder, 'input');
 
 /** Opens a split for the duration of `use`. */
-function opened<T>(
+function withSplit<T>(
   { from, to }: ByteRange,
-  look: (lines: SplitLines, record: RecordAtHand) => T,
+  use: (lines: SplitLines, record: CurrentRecord) => T,
   leftOut: readonly ByteRange[] = [],
 ): T {
-  const record = new RecordAtHand();
+  const record = new CurrentRecord();
   const lines = new SplitLines({ split: { name, from, to }, leftOut, record });
   try {
-    return look(lines, record);
+    return use(lines, record);
   } finally {
     lines.close();
   }
 }
 
-function piecesOf(length: number, splitBytes: number): ByteRange[] {
+function splitsOf(length: number, splitBytes: number): ByteRange[] {
   const count = Math.max(1, Math.ceil(length / splitBytes));
-  return Array.from({ length: count }, (_, piece) => ({
-    from: piece * splitBytes,
-    to: Math.min(length, (piece + 1) * splitBytes),
+  return Array.from({ length: count }, (_, split) => ({
+    from: split * splitBytes,
+    to: Math.min(length, (split + 1) * splitBytes),
   }));
 }
 
@@ -47,10 +47,10 @@ describe('the lines of a split', () => {
     await fc.assert(
       fc.asyncProperty(text, fc.integer({ min: 1, max: 12 }), async (all, splitBytes) => {
         writeFileSync(name, all);
-        for (const piece of piecesOf(Buffer.byteLength(all), splitBytes)) {
-          const contents = await readSplit({ name, ...piece });
-          const found = opened(piece, (lines) => (lines.isInsideLine ? undefined : [...lines]));
-          expect(found).toEqual(contents === undefined ? undefined : [...linesOf(contents)]);
+        for (const split of splitsOf(Buffer.byteLength(all), splitBytes)) {
+          const contents = await readSplit({ name, ...split });
+          const actual = withSplit(split, (lines) => (lines.isInsideLine ? undefined : [...lines]));
+          expect(actual).toEqual(contents === undefined ? undefined : [...linesOf(contents)]);
         }
       }),
       { seed: 1, numRuns: 200 },
@@ -60,14 +60,14 @@ describe('the lines of a split', () => {
   it('are complete even if longer than the read size', () => {
     const long = 'ä'.repeat(200_000);
     writeFileSync(name, `x\n${long}\ny\n`);
-    expect(opened({ from: 0, to: 10 }, (lines) => [...lines])).toEqual(['x', long]);
-    expect(opened({ from: 10, to: 300_000 }, (lines) => lines.isInsideLine)).toBe(true);
-    expect(opened({ from: 300_000, to: 400_005 }, (lines) => [...lines])).toEqual(['y']);
+    expect(withSplit({ from: 0, to: 10 }, (lines) => [...lines])).toEqual(['x', long]);
+    expect(withSplit({ from: 10, to: 300_000 }, (lines) => lines.isInsideLine)).toBe(true);
+    expect(withSplit({ from: 300_000, to: 400_005 }, (lines) => [...lines])).toEqual(['y']);
   });
 
   it('restart with each iteration', () => {
     writeFileSync(name, 'one\ntwo\n');
-    opened({ from: 0, to: 8 }, (lines) => {
+    withSplit({ from: 0, to: 8 }, (lines) => {
       for (const line of lines) {
         expect(line).toBe('one');
         break;
@@ -78,11 +78,11 @@ describe('the lines of a split', () => {
 
   it('exclude skipped records', () => {
     writeFileSync(name, 'one\ntwo\nthree');
-    const look = (lines: SplitLines) => [...lines];
+    const use = (lines: SplitLines) => [...lines];
     const all = { from: 0, to: 13 };
-    expect(opened(all, look, [{ from: 4, to: 8 }])).toEqual(['one', 'three']);
+    expect(withSplit(all, use, [{ from: 4, to: 8 }])).toEqual(['one', 'three']);
     expect(
-      opened(all, look, [
+      withSplit(all, use, [
         { from: 8, to: 13 },
         { from: 0, to: 4 },
       ]),
@@ -91,19 +91,19 @@ describe('the lines of a split', () => {
 
   it('each become the current record, which stays set if the consumer throws', () => {
     writeFileSync(name, 'one\ntwo\nthree');
-    opened({ from: 0, to: 13 }, (lines, record) => {
-      const seen = [...lines].map((_, place) => place);
+    withSplit({ from: 0, to: 13 }, (lines, record) => {
+      const seen = [...lines].map((_, index) => index);
       expect(seen).toHaveLength(3);
       expect(record.range).toBeUndefined();
-      const places: unknown[] = [];
+      const ranges: unknown[] = [];
       const run = () => {
         for (const line of lines) {
-          places.push(record.range);
+          ranges.push(record.range);
           if (line === 'two') throw new Error('no good');
         }
       };
       expect(run).toThrow('no good');
-      expect(places).toEqual([
+      expect(ranges).toEqual([
         { from: 0, to: 4 },
         { from: 4, to: 8 },
       ]);
@@ -113,14 +113,14 @@ describe('the lines of a split', () => {
 
   it('cannot be read after the map call has ended', () => {
     writeFileSync(name, 'one\n');
-    const rest = opened({ from: 0, to: 4 }, (lines) => lines);
+    const rest = withSplit({ from: 0, to: 4 }, (lines) => lines);
     expect(() => [...rest]).toThrow('during the map call');
   });
 
   it('blame no record for a read error, and rethrow it later', () => {
     // Larger than the read size.
     writeFileSync(name, 'x\n'.repeat(200_000));
-    opened({ from: 0, to: 400_000 }, (lines, record) => {
+    withSplit({ from: 0, to: 400_000 }, (lines, record) => {
       let count = 0;
       const run = () => {
         for (const _ of lines) if (++count === 2) lines.close();
@@ -128,13 +128,13 @@ describe('the lines of a split', () => {
       expect(run).toThrow('during the map call');
       expect(count).toBeLessThan(200_000);
       expect(record.range).toBeUndefined();
-      expect(() => lines.assertRead()).toThrow('during the map call');
+      expect(() => lines.assertNoReadError()).toThrow('during the map call');
     });
   });
 
   it('throw immediately for a missing file', () => {
     const split = { name: `${name}-none`, from: 0, to: 1 };
-    const open = () => new SplitLines({ split, leftOut: [], record: new RecordAtHand() });
+    const open = () => new SplitLines({ split, leftOut: [], record: new CurrentRecord() });
     expect(open).toThrow('ENOENT');
   });
 });

@@ -5,10 +5,10 @@
  * simpler and several times faster than awaiting each.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { withoutMark } from '../input/nodeUtf8.js';
+import { stripBom } from '../input/nodeUtf8.js';
 import type { ByteRange, Split } from '../job/jobPlan.js';
-import type { RecordAtHand } from './currentRecord.js';
-import { LineCutter } from './nodeLineCutter.js';
+import type { CurrentRecord } from './currentRecord.js';
+import { LineSplitter } from './nodeLineCutter.js';
 import type { TitledSplit } from './nodeSplit.js';
 
 /** The read size, in bytes. */
@@ -21,16 +21,16 @@ export interface SplitLinesOptions {
   readonly split: TitledSplit;
   readonly leftOut: readonly ByteRange[];
   /** Set to each line before that line is yielded. */
-  readonly record: RecordAtHand;
+  readonly record: CurrentRecord;
   /** The file's offset within a task that has several files, in bytes. Default: 0. */
   readonly offset?: number | undefined;
 }
 
 export class SplitLines implements Iterable<string> {
   /** The offset of the first line, or undefined if no line starts in the split. */
-  readonly #first: number | undefined;
+  readonly #firstLineOffset: number | undefined;
   readonly #options: SplitLinesOptions;
-  readonly #leftOut: ReadonlySet<number>;
+  readonly #skippedOffsets: ReadonlySet<number>;
   readonly #descriptor: number;
   #isOpen = true;
   #failure: { readonly error: unknown } | undefined;
@@ -38,10 +38,10 @@ export class SplitLines implements Iterable<string> {
   /** Opens the file, and throws if that fails. */
   constructor(options: SplitLinesOptions) {
     this.#options = options;
-    this.#leftOut = new Set(options.leftOut.map(({ from }) => from));
+    this.#skippedOffsets = new Set(options.leftOut.map(({ from }) => from));
     this.#descriptor = openSync(options.split.name, 'r');
     try {
-      this.#first = firstLine(this.#descriptor, options.split);
+      this.#firstLineOffset = findFirstLine(this.#descriptor, options.split);
     } catch (error) {
       this.close();
       throw error;
@@ -50,26 +50,26 @@ export class SplitLines implements Iterable<string> {
 
   /** Whether the split lies entirely inside an earlier line. False for an empty file. */
   get isInsideLine(): boolean {
-    return this.#first === undefined;
+    return this.#firstLineOffset === undefined;
   }
 
   *[Symbol.iterator](): Generator<string> {
     const { split, record, offset = 0 } = this.#options;
-    const cutter = new LineCutter({
+    const splitter = new LineSplitter({
       name: split.title ?? split.name,
-      from: this.#first ?? split.to,
+      from: this.#firstLineOffset ?? split.to,
     });
     const chunk = Buffer.allocUnsafe(chunkBytes);
     try {
-      while (cutter.to < split.to) {
-        const line = this.#next(cutter, chunk);
+      while (splitter.to < split.to) {
+        const line = this.#next(splitter, chunk);
         if (line === undefined) break;
-        if (this.#leftOut.has(offset + cutter.from)) continue;
-        record.take(offset + cutter.from, offset + cutter.to);
-        cutter.assertText();
-        yield cutter.from === 0 ? withoutMark(line) : line;
+        if (this.#skippedOffsets.has(offset + splitter.from)) continue;
+        record.set(offset + splitter.from, offset + splitter.to);
+        splitter.assertValidUtf8();
+        yield splitter.from === 0 ? stripBom(line) : line;
       }
-      record.letGo();
+      record.clear();
     } catch (error) {
       this.#failure ??= { error };
       throw error;
@@ -77,20 +77,20 @@ export class SplitLines implements Iterable<string> {
   }
 
   /** Returns the next line, or undefined at the end of the file. */
-  #next(cutter: LineCutter, chunk: Buffer): string | undefined {
+  #next(splitter: LineSplitter, chunk: Buffer): string | undefined {
     for (;;) {
-      const line = cutter.next();
+      const line = splitter.next();
       if (line !== undefined) return line;
-      this.#options.record.letGo();
+      this.#options.record.clear();
       if (!this.#isOpen) throw new Error('lines can only be read during the map call');
-      const count = readSync(this.#descriptor, chunk, 0, chunk.length, cutter.end);
-      if (count === 0) return cutter.last();
-      cutter.push(chunk.subarray(0, count));
+      const count = readSync(this.#descriptor, chunk, 0, chunk.length, splitter.end);
+      if (count === 0) return splitter.last();
+      splitter.push(chunk.subarray(0, count));
     }
   }
 
   /** Rethrows a read error, in case the map function caught it. */
-  assertRead(): void {
+  assertNoReadError(): void {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
@@ -101,13 +101,13 @@ export class SplitLines implements Iterable<string> {
 }
 
 /** Returns the offset of a split's first line, or undefined if no line starts in it. */
-function firstLine(descriptor: number, { from, to }: Split): number | undefined {
+function findFirstLine(descriptor: number, { from, to }: Split): number | undefined {
   if (from === 0) return 0;
   const chunk = Buffer.allocUnsafe(chunkBytes);
   // A line starts at `from` if the previous byte is a newline.
   for (let position = from - 1; position < to - 1; ) {
-    const wanted = Math.min(chunk.length, to - 1 - position);
-    const count = readSync(descriptor, chunk, 0, wanted, position);
+    const length = Math.min(chunk.length, to - 1 - position);
+    const count = readSync(descriptor, chunk, 0, length, position);
     if (count === 0) break;
     const end = chunk.subarray(0, count).indexOf(lineEnd);
     if (end >= 0) return position + end + 1;

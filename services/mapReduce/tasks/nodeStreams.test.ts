@@ -7,36 +7,36 @@ import { streamMap, streamReduce } from './nodeStreams.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
 
 /** Returns everything that `run` writes. */
-function written(run: (output: Writable) => Promise<void>): Promise<string> {
+function captureOutput(run: (output: Writable) => Promise<void>): Promise<string> {
   let out = '';
-  const write = (some: Buffer, _: string, done: () => void) => {
-    out += some.toString();
+  const write = (chunk: Buffer, _: string, done: () => void) => {
+    out += chunk.toString();
     done();
   };
   return run(new Writable({ write })).then(() => out);
 }
 
 /** Maps a text that arrives in chunks of `size` bytes. */
-function mapped(app: MapReduceApp, text: string, size = 5): Promise<string> {
+function runMapper(app: MapReduceApp, text: string, size = 5): Promise<string> {
   const bytes = Buffer.from(text);
-  const pieces = Array.from({ length: Math.ceil(bytes.length / size) }, (_, piece) =>
-    bytes.subarray(piece * size, (piece + 1) * size),
+  const chunks = Array.from({ length: Math.ceil(bytes.length / size) }, (_, index) =>
+    bytes.subarray(index * size, (index + 1) * size),
   );
-  return written((output) => streamMap(app, Readable.from(pieces), output));
+  return captureOutput((output) => streamMap(app, Readable.from(chunks), output));
 }
 
-function reduced(app: MapReduceApp, text: string): Promise<string> {
-  return written((output) => streamReduce(app, pairsOf(text), output));
+function runReducer(app: MapReduceApp, text: string): Promise<string> {
+  return captureOutput((output) => streamReduce(app, pairsOf(text), output));
 }
 
 function pairsOf(text: string): KeyValues[] {
   return text.split('\n').slice(0, -1).map(parsePairLine);
 }
 
-async function piped(app: MapReduceApp, text: string): Promise<string> {
-  const pairs = await mapped(app, text);
+async function runPipeline(app: MapReduceApp, text: string): Promise<string> {
+  const pairs = await runMapper(app, text);
   const sorted = pairs.split('\n').slice(0, -1).sort();
-  return reduced(app, sorted.map((line) => `${line}\n`).join(''));
+  return runReducer(app, sorted.map((line) => `${line}\n`).join(''));
 }
 
 describe('an app between streams', () => {
@@ -44,18 +44,18 @@ describe('an app between streams', () => {
     ['lines', sort],
     ['contents', { ...sort, reads: undefined, map: mapContents }],
   ])('that reads %s receives all of the input', async (_, app) => {
-    expect(await piped(app as MapReduceApp, 'b\r\nä\n\nb\nlast')).toBe('\nb\nb\nlast\nä\n');
+    expect(await runPipeline(app as MapReduceApp, 'b\r\nä\n\nb\nlast')).toBe('\nb\nb\nlast\nä\n');
   });
 
   it('preserves characters that other programs treat as line breaks', async () => {
     const line = 'a\u2028b\u2029c\u0085d\re';
-    expect(await piped(grep({ pattern: 'a' }), `${line}\nx\n`)).toBe(`- ${line}\n`);
+    expect(await runPipeline(grep({ pattern: 'a' }), `${line}\nx\n`)).toBe(`- ${line}\n`);
   });
 
   it('accepts keys in any order, but rejects one that reappears', async () => {
-    expect(await reduced(sort, 'b\t1\nb\t1\na\t1\n')).toBe('b\nb\na\n');
-    const torn = reduced(sort, 'the\t1\nThe\t1\nthe\t1\n');
-    await expect(torn).rejects.toThrow('the key the reappears after other keys');
+    expect(await runReducer(sort, 'b\t1\nb\t1\na\t1\n')).toBe('b\nb\na\n');
+    const ungrouped = runReducer(sort, 'the\t1\nThe\t1\nthe\t1\n');
+    await expect(ungrouped).rejects.toThrow('the key the reappears after other keys');
   });
 
   it('receives the values of a key lazily', async () => {
@@ -70,12 +70,12 @@ describe('an app between streams', () => {
         return undefined;
       },
     };
-    const failed = written((output) => streamReduce(app, endless(), output));
+    const failed = captureOutput((output) => streamReduce(app, endless(), output));
     await expect(failed).rejects.toThrow('4 were read');
   });
 
   it('prints nothing for no input', async () => {
-    expect(await piped(sort, '')).toBe('');
+    expect(await runPipeline(sort, '')).toBe('');
   });
 });
 

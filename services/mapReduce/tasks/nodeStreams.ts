@@ -5,17 +5,17 @@
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import type { MapReduceApp } from '../app.js';
-import { plainBytes } from '../input/nodePlainBytes.js';
-import { withoutMark } from '../input/nodeUtf8.js';
-import { KeysBefore } from './keysBefore.js';
+import { toPlainUtf8 } from '../input/nodePlainBytes.js';
+import { stripBom } from '../input/nodeUtf8.js';
+import { SeenKeys } from './keysBefore.js';
 import { groupPairs } from './mergeRuns.js';
-import { LineCutter } from './nodeLineCutter.js';
+import { LineSplitter } from './nodeLineCutter.js';
 import { MapCalls } from './nodeMapCalls.js';
 import { PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, outputLines, pairLine } from './pairLine.js';
 
 /** The map function is called with batches of whole lines of about this many characters. */
-const pieceLength = 4 * 1024 * 1024;
+const batchLength = 4 * 1024 * 1024;
 const bytesMax = 64 * 1024 * 1024;
 
 /** The input's name, from the environment variables that Hadoop sets. */
@@ -31,35 +31,35 @@ export async function streamMap(
   output: Writable,
   encoding?: string,
 ): Promise<void> {
-  const waiting: string[] = [];
+  const spilledLines: string[] = [];
   const spill = (runs: Runs) => {
-    for (const run of runs) for (const entry of run) waiting.push(pairLine(entry));
+    for (const run of runs) for (const entry of run) spilledLines.push(pairLine(entry));
   };
   const buffer = new PairBuffer({ app, parts: 1, bytesMax, spill });
   const calls = new MapCalls(buffer.add);
   const name = inputName();
   let lines: string[] = [];
   let length = 0;
-  const mapPiece = async () => {
+  const mapBatch = async () => {
     await calls.call((emit) =>
       app.reads === 'lines'
         ? app.map(name, lines, emit)
         : app.map(name, `${lines.join('\n')}\n`, emit),
     );
-    calls.assertInTime();
+    calls.assertNoLateEmit();
     lines = [];
     length = 0;
-    for (const line of waiting.splice(0)) await write(output, line);
+    for (const line of spilledLines.splice(0)) await write(output, line);
   };
-  for await (const some of linesFrom(plainBytes(input, { name: 'the input', encoding }))) {
-    for (const line of some) {
+  for await (const chunkLines of linesFrom(toPlainUtf8(input, { name: 'the input', encoding }))) {
+    for (const line of chunkLines) {
       lines.push(line);
       length += line.length + 1;
-      if (length >= pieceLength) await mapPiece();
+      if (length >= batchLength) await mapBatch();
     }
   }
-  if (lines.length > 0) await mapPiece();
-  await calls.over();
+  if (lines.length > 0) await mapBatch();
+  await calls.settle();
   for (const run of buffer.take()) for (const entry of run) await write(output, pairLine(entry));
   await flush(output);
 }
@@ -85,11 +85,11 @@ export async function streamReduce(
   output: Writable,
   separator?: string,
 ): Promise<void> {
-  const before = new KeysBefore();
+  const seenKeys = new SeenKeys();
   for (const { key, values } of groupPairs(input)) {
-    before.begin(key);
-    const answer = app.reduce(key, values);
-    const lines = outputLines(key, answer instanceof Promise ? await answer : answer, separator);
+    seenKeys.add(key);
+    const result = app.reduce(key, values);
+    const lines = outputLines(key, result instanceof Promise ? await result : result, separator);
     for (const line of lines) await write(output, line);
   }
   await flush(output);
@@ -97,19 +97,19 @@ export async function streamReduce(
 
 /** Splits lines as for files: Unicode line separators, for example, do not end a line. */
 async function* linesFrom(input: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
-  const cutter = new LineCutter({ name: 'the input' });
+  const splitter = new LineSplitter({ name: 'the input' });
   const checked = (line: string): string => {
-    cutter.assertText();
-    return cutter.from === 0 ? withoutMark(line) : line;
+    splitter.assertValidUtf8();
+    return splitter.from === 0 ? stripBom(line) : line;
   };
   for await (const { buffer, byteOffset, length } of input) {
-    cutter.push(Buffer.from(buffer as ArrayBuffer, byteOffset, length));
+    splitter.push(Buffer.from(buffer as ArrayBuffer, byteOffset, length));
     const lines: string[] = [];
-    for (let line = cutter.next(); line !== undefined; line = cutter.next()) {
+    for (let line = splitter.next(); line !== undefined; line = splitter.next()) {
       lines.push(checked(line));
     }
     yield lines;
   }
-  const last = cutter.last();
+  const last = splitter.last();
   if (last !== undefined) yield [checked(last)];
 }

@@ -5,33 +5,37 @@ import { PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, valuesOf } from './pairLine.js';
 
 const plain: MapReduceApp = { map: () => {}, reduce: () => undefined };
-const counting = { ...plain, combine: (one: number, other: number) => one + other };
+const counting = { ...plain, combine: (item: number, other: number) => item + other };
 
 /** Runs that were read into arrays while they were valid. */
-type Read = readonly (readonly KeyValues[])[];
-const readAll = (runs: Runs): Read => runs.map((run) => [...run]);
+type ReadRuns = readonly (readonly KeyValues[])[];
+const readAll = (runs: Runs): ReadRuns => runs.map((run) => [...run]);
 
-function filled(app: MapReduceApp, pairs: readonly (readonly [string, Json])[], bytesMax = 1e9) {
-  const spills: Read[] = [];
+function fillBuffer(
+  app: MapReduceApp,
+  pairs: readonly (readonly [string, Json])[],
+  bytesMax = 1e9,
+) {
+  const spills: ReadRuns[] = [];
   const spill = (runs: Runs) => spills.push(readAll(runs));
   const buffer = new PairBuffer({ app, parts: 2, bytesMax, spill });
   for (const [key, value] of pairs) buffer.add(key, value);
   return { spills, last: readAll(buffer.take()) };
 }
 
-const allValues = (runs: Read) => runs.flat().flatMap(valuesOf);
+const allValues = (runs: ReadRuns) => runs.flat().flatMap(valuesOf);
 const sum = (values: readonly unknown[]) =>
-  values.reduce<number>((all, one) => all + Number(one), 0);
+  values.reduce<number>((all, item) => all + Number(item), 0);
 
-const pairs = Array.from({ length: 1_000 }, (_, at) => [`key ${(at * 7) % 300}`, 1] as const);
+const pairs = Array.from({ length: 1_000 }, (_, index) => [`key ${(index * 7) % 300}`, 1] as const);
 
 describe('buffered pairs', () => {
   it('are returned sorted, each in the partition of its key', () => {
-    const { last } = filled(plain, pairs);
+    const { last } = fillBuffer(plain, pairs);
     expect(last).toHaveLength(2);
     for (const run of last) {
-      const own = run.map(({ key }) => key);
-      expect(own).toEqual(own.toSorted());
+      const keys = run.map(({ key }) => key);
+      expect(keys).toEqual(keys.toSorted());
     }
     const [first, second] = last.map((run) => new Set(run.map(({ key }) => key)));
     expect([...first!].filter((key) => second!.has(key))).toEqual([]);
@@ -39,13 +43,13 @@ describe('buffered pairs', () => {
   });
 
   it('are reduced to one per key by a combiner', () => {
-    const { last } = filled(counting, pairs);
+    const { last } = fillBuffer(counting, pairs);
     expect(last.flat()).toHaveLength(300);
     expect(sum(allValues(last))).toBe(pairs.length);
   });
 
   it.each([plain, counting])('are spilled before they exceed the limit', (app) => {
-    const { spills, last } = filled(app, pairs, 4_096);
+    const { spills, last } = fillBuffer(app, pairs, 4_096);
     expect(spills.length).toBeGreaterThan(3);
     expect(spills.length).toBeLessThan(100);
     for (const runs of [...spills, last]) expect(runs.flat().length).toBeLessThan(80);
@@ -53,40 +57,40 @@ describe('buffered pairs', () => {
   });
 
   it('count the size of combined values', () => {
-    const joining = { ...plain, combine: (one: string, other: string) => one + other };
+    const joining = { ...plain, combine: (item: string, other: string) => item + other };
     const many = Array.from({ length: 300 }, () => ['one', 'x'.repeat(100)] as const);
-    const { spills, last } = filled(joining, many, 10_000);
+    const { spills, last } = fillBuffer(joining, many, 10_000);
     expect(spills.length).toBeGreaterThanOrEqual(2);
     const texts = [...spills, last].flatMap(allValues) as string[];
     expect(texts.join('')).toHaveLength(30_000);
   });
 
   it('are unaffected by mutation after they were emitted', () => {
-    const place = { at: 1 };
+    const mutable = { at: 1 };
     const app: MapReduceApp<{ at: number }[]> = {
       ...plain,
-      combine: (one, other) => [...one, ...other],
+      combine: (item, other) => [...item, ...other],
     };
     const buffer = new PairBuffer({ app, parts: 1, bytesMax: 1e6, spill: () => {} });
-    for (let at = 0; at < 3; at++) {
-      place.at = at;
-      buffer.add('k', [place]);
+    for (let index = 0; index < 3; index++) {
+      mutable.at = index;
+      buffer.add('k', [mutable]);
     }
     expect(allValues(readAll(buffer.take()))).toEqual([[{ at: 0 }, { at: 1 }, { at: 2 }]]);
   });
 
   it.each([1, 10_000])('survive for any keys and values, with %i bytes of memory', (bytesMax) => {
-    const one = fc.tuple(fc.string({ unit: 'binary' }), fc.jsonValue());
+    const item = fc.tuple(fc.string({ unit: 'binary' }), fc.jsonValue());
     const app = { ...plain, partition: (key: string) => key.length % 2 };
     fc.assert(
-      fc.property(fc.array(one, { maxLength: 20 }), (some) => {
-        const json = some as readonly (readonly [string, Json])[];
-        const { spills, last } = filled(app, json, bytesMax);
+      fc.property(fc.array(item, { maxLength: 20 }), (generated) => {
+        const json = generated as readonly (readonly [string, Json])[];
+        const { spills, last } = fillBuffer(app, json, bytesMax);
         const read = [...spills, last].flat(2);
         for (const key of new Set(json.map(([name]) => name))) {
-          const wanted = json.filter(([name]) => name === key).map(([, value]) => value);
+          const expected = json.filter(([name]) => name === key).map(([, value]) => value);
           const values = read.filter((entry) => entry.key === key).flatMap(valuesOf);
-          expect(values).toEqual(JSON.parse(JSON.stringify(wanted)));
+          expect(values).toEqual(JSON.parse(JSON.stringify(expected)));
         }
       }),
       { seed: 1, numRuns: 200 },
@@ -99,23 +103,25 @@ describe('buffered pairs', () => {
     expect(() => buffer.add(1 as never, 1)).toThrow('a key must be a string, not number');
   });
 
-  it.each([undefined, Number.NaN])('are rejected if they are combined to %s', (nothing) => {
-    const app = { ...plain, combine: () => nothing };
+  it.each([undefined, Number.NaN])('are rejected if they are combined to %s', (invalidValue) => {
+    const app = { ...plain, combine: () => invalidValue };
     const twice = [
       ['a', 1],
       ['a', 2],
     ] as const;
-    expect(() => filled(app, twice)).toThrow('the value of "a" is not JSON');
+    expect(() => fillBuffer(app, twice)).toThrow('the value of "a" is not JSON');
   });
 
   it('are rejected with a value whose toJSON returns undefined', () => {
-    const silent = { toJSON: () => undefined } as unknown as Json;
-    expect(() => filled(plain, [['a', silent]])).toThrow('the value of "a" is not JSON');
+    const unserializable = { toJSON: () => undefined } as unknown as Json;
+    expect(() => fillBuffer(plain, [['a', unserializable]])).toThrow(
+      'the value of "a" is not JSON',
+    );
   });
 
   it('are rejected if the partition is out of range', () => {
-    const wrong = { ...plain, partition: () => 2 };
-    expect(() => filled(wrong, [['a', 1]])).toThrow(
+    const badApp = { ...plain, partition: () => 2 };
+    expect(() => fillBuffer(badApp, [['a', 1]])).toThrow(
       'partition("a", 2) is not an integer from 0 to 1',
     );
   });

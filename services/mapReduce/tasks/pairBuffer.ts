@@ -6,7 +6,7 @@
  */
 import type { Json, MapReduceApp } from '../app.js';
 import { type KeyValues, keyOrder } from './pairLine.js';
-import { partition as hashPartition } from './partition.js';
+import { hashPartition } from './partition.js';
 import { ValueChains } from './valueChains.js';
 
 /** One sorted, possibly empty, run per partition. */
@@ -48,12 +48,12 @@ export class PairBuffer {
   readonly add: (key: string, value: Json) => void = (key, value) => {
     assertPair(key, value);
     const { app, bytesMax, spill, onSpilled } = this.#options;
-    const before = this.#values.get(key);
+    const existing = this.#values.get(key);
     if (app.combine === undefined) {
-      const chain = this.#chains.append(before as number | undefined, jsonOf(key, value));
-      if (before !== undefined) this.#values.set(key, chain);
-      else this.#begin(key, chain);
-    } else this.#combine(app, key, before, value);
+      const chain = this.#chains.append(existing as number | undefined, jsonOf(key, value));
+      if (existing !== undefined) this.#values.set(key, chain);
+      else this.#addKey(key, chain);
+    } else this.#combine(app, key, existing, value);
     if (this.#heapBytes + this.#chains.bytes <= bytesMax) return;
     spill(this.take());
     this.clear();
@@ -68,7 +68,7 @@ export class PairBuffer {
     const values = this.#values;
     for (const key of values.keys()) {
       const run = runs[partitionOf(key, parts)];
-      if (run === undefined) throw new RangeError(outside(key, parts));
+      if (run === undefined) throw new RangeError(invalidPartitionMessage(key, parts));
       run.push(key);
     }
     this.#values = new Map();
@@ -96,18 +96,18 @@ export class PairBuffer {
     }
   }
 
-  #begin(key: string, value: Json): void {
-    this.#values.set(owned(key), value);
+  #addKey(key: string, value: Json): void {
+    this.#values.set(detachString(key), value);
     this.#heapBytes += keyBytes + 2 * key.length;
   }
 
-  #combine(app: MapReduceApp, key: string, before: Json | undefined, value: Json): void {
-    const own = typeof value === 'number' ? value : (JSON.parse(jsonOf(key, value)) as Json);
+  #combine(app: MapReduceApp, key: string, existing: Json | undefined, value: Json): void {
+    const copy = typeof value === 'number' ? value : (JSON.parse(jsonOf(key, value)) as Json);
     // Assume that combining saves no space, except for numbers, which do not grow.
-    if (typeof value !== 'number') this.#heapBytes += sizeOf(own);
-    if (before === undefined) this.#begin(key, own);
+    if (typeof value !== 'number') this.#heapBytes += sizeOf(copy);
+    if (existing === undefined) this.#addKey(key, copy);
     else {
-      const combined: unknown = app.combine!(before, own);
+      const combined: unknown = app.combine!(existing, copy);
       assertPair(key, combined);
       this.#values.set(key, combined as Json);
     }
@@ -115,7 +115,7 @@ export class PairBuffer {
 }
 
 /** Copies a long string, which may be a slice that retains a much larger one. */
-function owned(text: string): string {
+function detachString(text: string): string {
   return text.length < sliceLengthMin ? text : (JSON.parse(JSON.stringify(text)) as string);
 }
 
@@ -135,17 +135,17 @@ function assertPair(key: unknown, value: unknown): void {
       return;
     default:
   }
-  throw new TypeError(noJson(key, value));
+  throw new TypeError(invalidValueMessage(key, value));
 }
 
 function jsonOf(key: string, value: Json): string {
   if (typeof value === 'number') return `${value}`;
   const json = JSON.stringify(value) as string | undefined;
-  if (json === undefined) throw new TypeError(noJson(key, value));
+  if (json === undefined) throw new TypeError(invalidValueMessage(key, value));
   return json;
 }
 
-function noJson(key: string, value: unknown): string {
+function invalidValueMessage(key: string, value: unknown): string {
   return `the value of ${JSON.stringify(key)} is not JSON: ${String(value)}`;
 }
 
@@ -157,6 +157,6 @@ function sizeOf(value: Json): number {
   return parts.reduce<number>((size, part) => size + sizeOf(part), valueBytes);
 }
 
-function outside(key: string, parts: number): string {
+function invalidPartitionMessage(key: string, parts: number): string {
   return `partition(${JSON.stringify(key)}, ${parts}) is not an integer from 0 to ${parts - 1}`;
 }

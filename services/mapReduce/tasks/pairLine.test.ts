@@ -6,14 +6,14 @@ describe('a pair as a line', () => {
   it('round-trips for any key and values', () => {
     const key = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('"', '"a"', '\ud800', ''));
     fc.assert(
-      fc.property(key, fc.array(fc.jsonValue(), { minLength: 1 }), (name, some) => {
-        const entry = { key: name, values: JSON.stringify(some).slice(1, -1) };
+      fc.property(key, fc.array(fc.jsonValue(), { minLength: 1 }), (name, values) => {
+        const entry = { key: name, values: JSON.stringify(values).slice(1, -1) };
         const line = pairLine(entry);
         expect(line.indexOf('\n')).toBe(line.length - 1);
         const bytes = new TextEncoder().encode(line);
         const read = parsePairLine(new TextDecoder().decode(bytes).slice(0, -1));
         expect(read).toEqual(entry);
-        expect(valuesOf(read)).toEqual(JSON.parse(JSON.stringify(some)));
+        expect(valuesOf(read)).toEqual(JSON.parse(JSON.stringify(values)));
       }),
       { seed: 1, numRuns: 500 },
     );
@@ -50,9 +50,9 @@ describe('an invalid reduce result', () => {
     [{ a: 1 }, 'an object'],
     [[undefined], 'an iterable containing undefined'],
     [['a', [1]], 'an iterable containing an object'],
-  ])('is described in the error: %j', (output, what) => {
+  ])('is described in the error: %j', (output, description) => {
     const lines = () => [...outputLines('k', output as never)];
-    expect(lines).toThrow(`reduce returned ${what} for "k": return a string, a number`);
+    expect(lines).toThrow(`reduce returned ${description} for "k": return a string, a number`);
   });
 });
 

@@ -12,91 +12,92 @@ export interface KeyValues {
 }
 
 /** Keys that need quoting: with control characters, lone surrogates or a leading quote. */
-const special = /^"|[\p{Cc}\p{Cs}]/u;
+const needsQuoting = /^"|[\p{Cc}\p{Cs}]/u;
 
 /** Formats an entry as a line, including the newline. */
 export function pairLine({ key, values }: KeyValues): string {
-  return `${special.test(key) ? JSON.stringify(key) : key}\t${values}\n`;
+  return `${needsQuoting.test(key) ? JSON.stringify(key) : key}\t${values}\n`;
 }
 
 /** Parses a line without its newline. Throws if it is malformed. */
 export function parsePairLine(line: string): KeyValues {
   const tab = line.indexOf('\t');
-  if (tab < 0) throw noPair(line);
+  if (tab < 0) throw invalidPairError(line);
   const key = line.slice(0, tab);
   const values = line.slice(tab + 1);
   if (!key.startsWith('"')) return { key, values };
   try {
     return { key: JSON.parse(key) as string, values };
   } catch {
-    throw noPair(line);
+    throw invalidPairError(line);
   }
 }
 
 /** Parses an entry's values. Throws if they are malformed. */
 export function valuesOf({ key, values }: KeyValues): readonly Json[] {
   try {
-    const all = JSON.parse(`[${values}]`) as Json[];
-    if (all.length > 0) return all;
+    const parsed = JSON.parse(`[${values}]`) as Json[];
+    if (parsed.length > 0) return parsed;
   } catch {
     // Reported below.
   }
-  throw noPair(`${key}\t${values}`);
+  throw invalidPairError(`${key}\t${values}`);
 }
 
-function noPair(line: string): SyntaxError {
+function invalidPairError(line: string): SyntaxError {
   return new SyntaxError(`expected a key, a tab and JSON: ${line.slice(0, 80)}`);
 }
 
 /** Lazily formats a reduce result as output lines. Throws if the result has an invalid type. */
 export function outputLines(key: string, output: Output, separator = ' '): Iterable<string> {
   if (output === undefined) return [];
-  const before = `${key}${separator}`;
-  if (isOne(output)) return [outputLine(key, before, output)];
-  if (isSeveral(output)) return severalLines(key, before, output);
-  throw noOutput(key, nameOf(output));
+  const prefix = `${key}${separator}`;
+  if (isScalar(output)) return [outputLine(key, prefix, output)];
+  if (isIterable(output)) return iterableLines(key, prefix, output);
+  throw invalidOutputError(key, describeValue(output));
 }
 
-function* severalLines(
+function* iterableLines(
   key: string,
-  before: string,
-  all: Iterable<string | number>,
+  prefix: string,
+  outputs: Iterable<string | number>,
 ): Generator<string> {
-  for (const one of all) {
-    if (!isOne(one)) throw noOutput(key, `an iterable containing ${nameOf(one)}`);
-    yield outputLine(key, before, one);
+  for (const item of outputs) {
+    if (!isScalar(item))
+      throw invalidOutputError(key, `an iterable containing ${describeValue(item)}`);
+    yield outputLine(key, prefix, item);
   }
 }
 
-function outputLine(key: string, before: string, one: string | number): string {
-  return one === '' ? `${key}\n` : `${before}${one}\n`;
+function outputLine(key: string, prefix: string, value: string | number): string {
+  return value === '' ? `${key}\n` : `${prefix}${value}\n`;
 }
 
-function isOne(output: unknown): output is string | number {
+function isScalar(output: unknown): output is string | number {
   return typeof output === 'string' || typeof output === 'number';
 }
 
-function isSeveral(output: unknown): output is Iterable<string | number> {
+function isIterable(output: unknown): output is Iterable<string | number> {
   return typeof output === 'object' && output !== null && Symbol.iterator in output;
 }
 
-function nameOf(output: unknown): string {
+function describeValue(output: unknown): string {
   return typeof output === 'object' && output !== null ? 'an object' : String(output);
 }
 
-function noOutput(key: string, what: string): TypeError {
-  const wanted = 'return a string, a number, an iterable of these, or undefined for no line';
-  return new TypeError(`reduce returned ${what} for ${JSON.stringify(key)}: ${wanted}`);
+function invalidOutputError(key: string, description: string): TypeError {
+  const remedy = 'return a string, a number, an iterable of these, or undefined for no line';
+  return new TypeError(`reduce returned ${description} for ${JSON.stringify(key)}: ${remedy}`);
 }
 
 /** A key comparator for `Array.prototype.sort`. */
-export type KeyOrder = (one: string, other: string) => number;
+export type KeyOrder = (a: string, b: string) => number;
 
-const byUnits: KeyOrder = (one, other) => (one < other ? -1 : Number(one > other));
+const byCodeUnits: KeyOrder = (a, b) => (a < b ? -1 : Number(a > b));
 
 /** The app's key order. Ties are broken by code units, so that identical keys stay adjacent. */
 export function keyOrder(app: MapReduceApp): KeyOrder {
   const compare = app.compare?.bind(app);
-  if (compare === undefined) return byUnits;
-  return (one, other) => compare(one, other) || byUnits(one, other);
+  if (compare === undefined) return byCodeUnits;
+  return (a, b) => compare(a, b) || byCodeUnits(a, b);
 }

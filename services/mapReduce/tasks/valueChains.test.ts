@@ -5,7 +5,7 @@ import { ValueChains } from './valueChains.js';
 /** Keys and values in insertion order. */
 type Pairs = readonly (readonly [key: string, value: fc.JsonValue])[];
 
-function kept(chains: ValueChains, pairs: Pairs): Map<string, number> {
+function appendAll(chains: ValueChains, pairs: Pairs): Map<string, number> {
   const heads = new Map<string, number>();
   for (const [key, value] of pairs) {
     heads.set(key, chains.append(heads.get(key), JSON.stringify(value)));
@@ -17,11 +17,11 @@ const textsOf = (chains: ValueChains, chain: number) => [...chains.texts(chain)]
 const parsed = (texts: readonly string[]): unknown[] =>
   texts.flatMap((text) => JSON.parse(`[${text}]`) as unknown[]);
 
-function assertKept(chains: ValueChains, pairs: Pairs): void {
-  const heads = kept(chains, pairs);
+function assertRoundTrip(chains: ValueChains, pairs: Pairs): void {
+  const heads = appendAll(chains, pairs);
   for (const [key, chain] of heads) {
-    const wanted = pairs.filter(([of]) => of === key).map(([, value]) => value);
-    expect(parsed(textsOf(chains, chain))).toEqual(JSON.parse(JSON.stringify(wanted)));
+    const expected = pairs.filter(([pairKey]) => pairKey === key).map(([, value]) => value);
+    expect(parsed(textsOf(chains, chain))).toEqual(JSON.parse(JSON.stringify(expected)));
   }
 }
 
@@ -35,7 +35,7 @@ describe('chains of values', () => {
     fc.assert(
       fc.property(fc.array(pair, { maxLength: 30 }), (pairs) => {
         chains.clear();
-        assertKept(chains, pairs);
+        assertRoundTrip(chains, pairs);
       }),
       { seed: 1, numRuns: 100 },
     );
@@ -45,9 +45,9 @@ describe('chains of values', () => {
     'hold values longer than a chunk, made of %j',
     (unit) => {
       const lengths = [1, 262_130, 5, 300_000, 0];
-      assertKept(
+      assertRoundTrip(
         new ValueChains(),
-        lengths.map((length, at) => [`k${at % 2}`, unit.repeat(length)]),
+        lengths.map((length, index) => [`k${index % 2}`, unit.repeat(length)]),
       );
     },
   );
@@ -55,7 +55,7 @@ describe('chains of values', () => {
   it('yield batches of about 32 KiB', () => {
     const chains = new ValueChains();
     const count = 100_000;
-    const chain = kept(
+    const chain = appendAll(
       chains,
       Array.from({ length: count }, (_, value) => ['k', value]),
     ).get('k')!;
@@ -68,9 +68,9 @@ describe('chains of values', () => {
   it('report their size, which is little more than their text', () => {
     const chains = new ValueChains();
     const value = 'x'.repeat(1_000);
-    kept(
+    appendAll(
       chains,
-      Array.from({ length: 1_000 }, (_, at) => [`k${at % 50}`, value]),
+      Array.from({ length: 1_000 }, (_, index) => [`k${index % 50}`, value]),
     );
     expect(chains.bytes).toBeGreaterThan(1_002_000);
     expect(chains.bytes).toBeLessThan(1_050_000);
@@ -80,11 +80,11 @@ describe('chains of values', () => {
 
   it('can be read concurrently', () => {
     const chains = new ValueChains();
-    const pairs: Pairs = Array.from({ length: 20_000 }, (_, at) => [`k${at % 2}`, at]);
-    const [one, other] = [...kept(chains, pairs).values()].map((chain) => chains.texts(chain));
+    const pairs: Pairs = Array.from({ length: 20_000 }, (_, index) => [`k${index % 2}`, index]);
+    const [one, other] = [...appendAll(chains, pairs).values()].map((chain) => chains.texts(chain));
     const texts: string[] = [];
     for (const text of one!) texts.push(text, other!.next().value ?? '');
-    const odd = texts.filter((_, at) => at % 2 === 1);
+    const odd = texts.filter((_, index) => index % 2 === 1);
     expect(parsed(odd)).toEqual(pairs.filter(([key]) => key === 'k1').map(([, value]) => value));
   });
 });

@@ -11,10 +11,10 @@
 /** The chunk size in 32-bit words: 256 KiB. */
 const chunkWords = 2 ** 16;
 /** No record starts in a chunk that has fewer free words than this. */
-const leastWords = 16;
-const headWords = 2;
+const freeWordsMin = 16;
+const headerWords = 2;
 /** A batch of values ends once it reaches this many bytes. */
-const textBytes = 32 * 1024;
+const batchBytes = 32 * 1024;
 /** Up to this length, a loop copies or encodes faster than the built-in functions. */
 const shortLength = 48;
 const comma = 44;
@@ -28,13 +28,13 @@ interface Chunk {
  * A pool of free chunks. Without it, old and new chunks would coexist for a while, because the
  * garbage collector frees such memory on a background thread.
  */
-const spare: Chunk[] = [];
+const freeChunks: Chunk[] = [];
 
 export class ValueChains {
   readonly #chunks: Chunk[] = [];
   readonly #encoder = new TextEncoder();
   /** Empty between batches, so concurrent readers can share it. */
-  readonly #text = new ByteText();
+  readonly #text = new TextBuilder();
   /** The address of the next record, in words. */
   #end = 0;
 
@@ -47,21 +47,21 @@ export class ValueChains {
   append(chain: number | undefined, json: string): number {
     let tail = chain;
     let rest = json;
-    for (let begins = 1; rest !== ''; begins = 0) {
-      const chunk = this.#open();
-      const at = this.#end;
-      const from = at % chunkWords;
-      const { read, written } = this.#encode(rest, chunk.bytes, 4 * (from + headWords));
-      chunk.words[from + 1] = 2 * written + begins;
-      if (tail === undefined) chunk.words[from] = at;
+    for (let startFlag = 1; rest !== ''; startFlag = 0) {
+      const chunk = this.#currentChunk();
+      const address = this.#end;
+      const from = address % chunkWords;
+      const { read, written } = this.#encode(rest, chunk.bytes, 4 * (from + headerWords));
+      chunk.words[from + 1] = 2 * written + startFlag;
+      if (tail === undefined) chunk.words[from] = address;
       else {
         const { words } = this.#chunkAt(tail);
-        const place = tail % chunkWords;
-        chunk.words[from] = words[place]!;
-        words[place] = at;
+        const wordOffset = tail % chunkWords;
+        chunk.words[from] = words[wordOffset]!;
+        words[wordOffset] = address;
       }
-      tail = at;
-      this.#end += headWords + Math.ceil(written / 4);
+      tail = address;
+      this.#end += headerWords + Math.ceil(written / 4);
       rest = read === rest.length ? '' : rest.slice(read);
     }
     return tail!;
@@ -70,19 +70,19 @@ export class ValueChains {
   /** Yields a chain's values in order, in comma-separated batches. */
   *texts(chain: number): Generator<string> {
     const text = this.#text;
-    for (let at = chain; ; ) {
-      const before = this.#chunkAt(at);
-      at = before.words[at % chunkWords]!;
-      const { words, bytes } = this.#chunkAt(at);
-      const place = at % chunkWords;
-      const head = words[place + 1]!;
-      if (head % 2 === 1) {
-        if (text.length >= textBytes) yield text.take();
+    for (let address = chain; ; ) {
+      const previousChunk = this.#chunkAt(address);
+      address = previousChunk.words[address % chunkWords]!;
+      const { words, bytes } = this.#chunkAt(address);
+      const wordOffset = address % chunkWords;
+      const header = words[wordOffset + 1]!;
+      if (header % 2 === 1) {
+        if (text.length >= batchBytes) yield text.take();
         else if (text.length > 0) text.add(separator, 0, 1);
       }
-      const from = 4 * (place + headWords);
-      text.add(bytes, from, from + (head >>> 1));
-      if (at === chain) break;
+      const from = 4 * (wordOffset + headerWords);
+      text.add(bytes, from, from + (header >>> 1));
+      if (address === chain) break;
     }
     yield text.take();
   }
@@ -90,7 +90,7 @@ export class ValueChains {
   /** Invalidates all chains and returns their memory to the pool. */
   clear(): void {
     this.#end = 0;
-    spare.push(...this.#chunks.splice(0));
+    freeChunks.push(...this.#chunks.splice(0));
   }
 
   #chunkAt(address: number): Chunk {
@@ -98,24 +98,24 @@ export class ValueChains {
   }
 
   /** Returns the chunk for the next record, allocating it if necessary. */
-  #open(): Chunk {
-    const left = chunkWords - (this.#end % chunkWords);
-    if (left < leastWords) this.#end += left;
-    const number = Math.floor(this.#end / chunkWords);
-    if (number === this.#chunks.length) this.#chunks.push(spare.pop() ?? newChunk());
-    return this.#chunks[number]!;
+  #currentChunk(): Chunk {
+    const freeWords = chunkWords - (this.#end % chunkWords);
+    if (freeWords < freeWordsMin) this.#end += freeWords;
+    const chunkIndex = Math.floor(this.#end / chunkWords);
+    if (chunkIndex === this.#chunks.length) this.#chunks.push(freeChunks.pop() ?? newChunk());
+    return this.#chunks[chunkIndex]!;
   }
 
   /** Encodes as much of the text as fits. */
   #encode(text: string, bytes: Uint8Array, from: number): { read: number; written: number } {
     if (text.length <= Math.min(shortLength, bytes.length - from)) {
-      let at = 0;
-      for (; at < text.length; at++) {
-        const unit = text.charCodeAt(at);
+      let index = 0;
+      for (; index < text.length; index++) {
+        const unit = text.charCodeAt(index);
         if (unit > 127) break;
-        bytes[from + at] = unit;
+        bytes[from + index] = unit;
       }
-      if (at === text.length) return { read: at, written: at };
+      if (index === text.length) return { read: index, written: index };
     }
     return this.#encoder.encodeInto(text, bytes.subarray(from));
   }
@@ -130,9 +130,9 @@ const separator = Uint8Array.of(comma);
 const decoder = new TextDecoder();
 
 /** Accumulates bytes and decodes them as one string. */
-class ByteText {
-  readonly #usual = new Uint8Array(2 * textBytes);
-  #bytes = this.#usual;
+class TextBuilder {
+  readonly #defaultBuffer = new Uint8Array(2 * batchBytes);
+  #bytes = this.#defaultBuffer;
   length = 0;
 
   add(bytes: Uint8Array, from: number, to: number): void {
@@ -143,7 +143,9 @@ class ByteText {
       this.#bytes = longer;
     }
     if (to - from > shortLength) this.#bytes.set(bytes.subarray(from, to), this.length);
-    else for (let at = from; at < to; at++) this.#bytes[this.length + at - from] = bytes[at]!;
+    else
+      for (let index = from; index < to; index++)
+        this.#bytes[this.length + index - from] = bytes[index]!;
     this.length = length;
   }
 
@@ -151,7 +153,7 @@ class ByteText {
     const text = decoder.decode(this.#bytes.subarray(0, this.length));
     this.length = 0;
     // Release a buffer that was enlarged for a long value.
-    this.#bytes = this.#usual;
+    this.#bytes = this.#defaultBuffer;
     return text;
   }
 }
