@@ -1,4 +1,6 @@
-/** What the labs set as challenges: what has moved is forgotten, and nobody waits for others. */
+/**
+ * The challenge tests of the MIT labs: moved data is deleted, and failed groups block no others.
+ */
 import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys, slotOf } from './lab/evenKeys.js';
@@ -7,10 +9,10 @@ import type { ShardLab } from './lab/shardLab.js';
 import { Texts } from './lab/texts.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** Three copies of thirty values of 1,000 bytes, and something for logs and for what moves. */
+/** Three replicas of thirty 1,000-byte values, plus allowances for logs and migrating data. */
 const storedBytesMax = 3 * ((30 - 3) * 1_000 + 2 * 3 * 1_000 + 6_000);
 
-/** Groups keep nothing of the shards that they gave away. */
+/** Groups delete the shards that they have given away. */
 export const deleteChallenge: ShardScenario = {
   row: 'S12',
   name: 'Delete',
@@ -47,7 +49,7 @@ export const deleteChallenge: ShardScenario = {
   },
 };
 
-/** A group that is gone for good takes its own shards with it; all others are served. */
+/** While one group is permanently down, the shards of the other are still served. */
 export const unaffectedChallenge: ShardScenario = {
   row: 'S13',
   name: 'Unaffected',
@@ -75,7 +77,7 @@ export const unaffectedChallenge: ShardScenario = {
   },
 };
 
-/** What comes from a group that lives is served, and does not wait for one that is gone. */
+/** Shards from a live group are served without waiting for those from a failed one. */
 export const partialChallenge: ShardScenario = {
   row: 'S14',
   name: 'Partial',
@@ -102,7 +104,7 @@ export const partialChallenge: ShardScenario = {
   },
 };
 
-/** The keys that the plan gives to a group. */
+/** The keys that the plan assigns to a group. */
 function ownedBy(lab: ShardLab, texts: Texts, group: number): readonly string[] {
   return texts.keys.filter((key) => lab.plan.ownerOf(slotOf(key)) === group);
 }

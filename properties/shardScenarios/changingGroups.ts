@@ -1,4 +1,4 @@
-/** Groups that join and leave, one change after the other (rows S3 to S5, and S9). */
+/** Scenarios in which groups join and leave sequentially (rows S3 to S5, and S9). */
 import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
 import { ShardClerks } from './lab/shardClerks.js';
@@ -6,10 +6,10 @@ import type { ShardLab } from './lab/shardLab.js';
 import { Texts } from './lab/texts.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** Eight times the limit of the labs. */
+/** Eight times the labs' log size limit. */
 const raftStateBytesMax = 8_000;
 
-/** What a group had is with another one when it has left, and it may go. */
+/** After a group has left, another serves its data, and it can be shut down. */
 export const joinLeave: ShardScenario = {
   row: 'S3',
   name: 'JoinLeave',
@@ -33,7 +33,7 @@ export const joinLeave: ShardScenario = {
   },
 };
 
-/** Snapshots have what has moved; logs stay short, and nothing is lost when all restart. */
+/** Snapshots contain moved shards, logs stay short, and a restart of all servers loses nothing. */
 export const snapshot: ShardScenario = {
   row: 'S4',
   name: 'Snapshot',
@@ -64,7 +64,7 @@ export const snapshot: ShardScenario = {
   },
 };
 
-/** Servers that were down for several changes catch up, and lead the next ones. */
+/** Servers that missed several plan changes catch up and take part in the next ones. */
 export const missChange: ShardScenario = {
   row: 'S5',
   name: 'MissChange',
@@ -100,7 +100,7 @@ export const missChange: ShardScenario = {
   },
 };
 
-/** The same where messages are late and lost. */
+/** Groups join and leave over a network that delays and loses messages. */
 export const unreliableChanges1: ShardScenario = {
   row: 'S9',
   name: 'Unreliable1',

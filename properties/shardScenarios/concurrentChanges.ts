@@ -1,4 +1,4 @@
-/** Groups that come, go and fail while clerks append to every key (rows S6 to S8, S10 and S11). */
+/** Scenarios in which groups join, leave and fail under load (rows S6 to S8, S10 and S11). */
 import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
 import { ShardClerks } from './lab/shardClerks.js';
@@ -7,15 +7,15 @@ import { Texts } from './lab/texts.js';
 import { workTogether } from './lab/workTogether.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** What was under way when all was over is answered within this time. */
+/** Pending requests must complete within this time after the changes end, in ms. */
 const settledWithinMs = 20_000;
 
 interface Appending {
-  /** Which groups are there before. */
+  /** The groups that join before the load starts. */
   readonly joined: readonly number[];
-  /** How much each clerk appends at a time, characters, */
+  /** The number of characters per append. */
   readonly length: number;
-  /** and how long it rests then, ms; those that do not rest in the labs do so a little. */
+  /** The pause between appends, in ms. Where the labs have none, a short one is used. */
   readonly everyMs: number;
   readonly change: (lab: ShardLab) => void;
 }
@@ -52,7 +52,7 @@ export const concurrentChanges1 = appending(
   },
 );
 
-/** Two groups are down after they have left, and while they may still have something. */
+/** Two groups crash after they have left, possibly while they still own shards. */
 export const concurrentChanges2 = appending(
   { row: 'S7', name: 'Concurrent2' },
   {
@@ -80,8 +80,8 @@ export const concurrentChanges2 = appending(
 );
 
 /**
- * All groups lose power in the midst of changes, for twelve seconds. Half of the time that happens
- * so soon that shards are on their way: in the labs they move more slowly.
+ * All groups crash repeatedly during plan changes, for twelve seconds. Half of the pauses are short
+ * enough to catch shards in flight, which move faster here than in the labs.
  */
 export const concurrentChanges3 = appending(
   { row: 'S8', name: 'Concurrent3', limit: 300 },
@@ -108,13 +108,13 @@ export const concurrentChanges3 = appending(
   },
 );
 
-/** Changes over a bad network. */
+/** Plan changes over an unreliable network. */
 export const unreliableChanges2 = appending(
   { row: 'S10', name: 'Unreliable2', limit: 100, unreliable: true },
   { joined: [0], length: 5, everyMs: 40, change: changeOften },
 );
 
-/** The same while clerks work on each other's keys: what they hear has to be linearizable. */
+/** Plan changes over an unreliable network, with shared keys. The history must be linearizable. */
 export const unreliableChanges3: ShardScenario = {
   row: 'S11',
   name: 'Unreliable3',

@@ -1,4 +1,4 @@
-/** The controller alone: who is to have which shards (rows C1 to C10). */
+/** Scenarios for the shard controller alone (rows C1 to C10). */
 import type { ShardConfiguration, ShardGroups } from '../../services/shards/shardConfiguration.js';
 import { ownerOf, shardsOfEach } from '../../services/shards/shardRanges.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
@@ -10,10 +10,10 @@ import type { ShardScenario } from './shardScenario.js';
 
 const shards = 10;
 const common = { groups: 0, shards } as const;
-/** So many clients work at a time. */
+/** The number of concurrent clients. */
 const crowd = 10;
 
-/** Groups come and go, and the plan has exactly those that are there. */
+/** As groups join and leave, the plan contains exactly the current ones. */
 export const joinAndLeave: ShardScenario = {
   ...common,
   row: 'C1',
@@ -31,7 +31,7 @@ export const joinAndLeave: ShardScenario = {
   },
 };
 
-/** Each configuration stays as it was, whichever server is down. */
+/** Past configurations stay the same, whichever server is down. */
 export const historicalQueries: ShardScenario = {
   ...common,
   row: 'C2',
@@ -54,7 +54,7 @@ export const historicalQueries: ShardScenario = {
   },
 };
 
-/** Shards go where somebody wants them, one by one. */
+/** Individual shards can be assigned to a group. */
 export const moveShards: ShardScenario = {
   ...common,
   row: 'C3',
@@ -73,11 +73,11 @@ export const moveShards: ShardScenario = {
     checkSame(lab.finish(controller.query()), latest);
     const owners = Array.from({ length: shards }, (_, shard) => ownerOf(latest.ranges, shard));
     const wanted = owners.map((_, shard) => nameOf(shard < 5 ? 503 : 504));
-    assertThat(owners.join() === wanted.join(), `the shards are to be with ${owners.join()}`);
+    assertThat(owners.join() === wanted.join(), `the shards are assigned to ${owners.join()}`);
   },
 };
 
-/** Ten clients at a time, whose groups come, and some of them go. */
+/** Ten clients add and remove groups concurrently. */
 export const concurrentChanges: ShardScenario = {
   ...common,
   row: 'C4',
@@ -89,8 +89,8 @@ export const concurrentChanges: ShardScenario = {
 };
 
 /**
- * Groups that join take what they need and no more, and what they had goes back to others when they
- * leave. All slots are divided: of ten shards among ten groups none could move.
+ * Shards move only to joining groups and from leaving ones. Uses all slots, because with ten shards
+ * and ten groups nothing would move.
  */
 export const minimalTransfer: ShardScenario = {
   row: 'C5',
@@ -105,7 +105,7 @@ export const minimalTransfer: ShardScenario = {
   },
 };
 
-/** The same with few shards, and a figure. */
+/** With ten shards, a join or leave moves at most four. */
 export const minimalAgain: ShardScenario = {
   ...common,
   row: 'C6',
@@ -122,7 +122,7 @@ export const minimalAgain: ShardScenario = {
   },
 };
 
-/** Several groups come and go in one change. */
+/** Several groups join or leave in one change. */
 export const multiJoinAndLeave: ShardScenario = {
   ...common,
   row: 'C7',
@@ -136,7 +136,7 @@ export const multiJoinAndLeave: ShardScenario = {
   },
 };
 
-/** Ten clients at a time, each with three groups, of which one stays. */
+/** Ten concurrent clients each add three groups and remove two of them. */
 export const multiConcurrentChanges: ShardScenario = {
   ...common,
   row: 'C8',
@@ -147,7 +147,7 @@ export const multiConcurrentChanges: ShardScenario = {
   },
 };
 
-/** Few shards move when several groups join or leave in one change, too. */
+/** Transfers are also minimal when several groups join or leave in one change. */
 export const multiMinimalTransfer: ShardScenario = {
   row: 'C9',
   name: 'Minimal transfer after multi joins and leaves',
@@ -161,7 +161,7 @@ export const multiMinimalTransfer: ShardScenario = {
   },
 };
 
-/** The next leader has the same plan as the one before it. */
+/** A new leader has the same plan as its predecessor. */
 export const agreeOnConfiguration: ShardScenario = {
   ...common,
   row: 'C10',
@@ -178,7 +178,7 @@ export const agreeOnConfiguration: ShardScenario = {
   },
 };
 
-/** Each client joins a group that stays, and one that leaves. Answers those that stay. */
+/** Each client adds two groups and removes one. Returns the remaining groups. */
 function joinConcurrently(lab: ShardLab): readonly number[] {
   const stay = Array.from({ length: crowd }, (_, client) => 100 + client * 10);
   const clients = stay.map((group) => {
@@ -218,7 +218,7 @@ function finishAll(lab: ShardLab, tasks: readonly Task[]): void {
   );
 }
 
-/** Asserts that exactly these groups are there, as they joined, and have all shards, evenly. */
+/** Asserts that the plan has exactly these groups, and assigns all shards to them evenly. */
 function checkDivided(configuration: ShardConfiguration, ...numbers: readonly number[]): void {
   const inOrder = (groups: ShardGroups) =>
     JSON.stringify(Object.entries(groups).toSorted(([a], [b]) => (a < b ? -1 : 1)));
@@ -227,22 +227,23 @@ function checkDivided(configuration: ShardConfiguration, ...numbers: readonly nu
   checkEven(configuration);
 }
 
-/** Asserts that every shard is with a group, and that none has two more than another. */
+/** Asserts that every shard has one owner, and that shard counts differ by at most one. */
 function checkEven({ groups, ranges }: ShardConfiguration): void {
   const names = Object.keys(groups);
-  if (names.length === 0) return assertThat(ranges.length === 0, 'somebody has shards');
+  if (names.length === 0)
+    return assertThat(ranges.length === 0, 'shards are assigned without any group');
   const counts = shardsOfEach(ranges);
   const owned = names.map((name) => counts.get(name) ?? 0);
   const isEven = Math.max(...owned) - Math.min(...owned) <= 1;
   const strangers = ranges.filter(({ group }) => !names.includes(group));
   assertThat(isEven && strangers.length === 0, `${names.join()} have ${owned.join()} shards`);
   const isWhole = ranges.every(({ first }, i) => first === (ranges[i - 1]?.last ?? -1) + 1);
-  assertThat(isWhole, 'some shard is with nobody, or with two');
+  assertThat(isWhole, 'a shard has no owner, or two');
 }
 
 /**
- * Asserts that a change moves no shard but to a group that joins, or from one that leaves. Answers
- * how many it moves.
+ * Asserts that a change moves shards only to joining groups or from leaving ones. Returns the
+ * number of moved shards.
  */
 function checkFewMove(
   lab: ShardLab,
@@ -259,7 +260,7 @@ function checkFewMove(
       if (first > last || was.group === is.group) continue;
       const isDue =
         !Object.hasOwn(before.groups, is.group) || !Object.hasOwn(after.groups, was.group);
-      assertThat(isDue, `shard ${first} moves from ${was.group} to ${is.group}, for nothing`);
+      assertThat(isDue, `shard ${first} moves needlessly from ${was.group} to ${is.group}`);
       count += last - first + 1;
     }
   }

@@ -1,4 +1,4 @@
-/** Controllers that fail, or are cut off, in the midst of a change (rows 5B1 to 5C7). */
+/** Scenarios in which the controller fails or is partitioned during a change (rows 5B1 to 5C7). */
 import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
@@ -8,7 +8,7 @@ import { workTogether } from './lab/workTogether.js';
 import { begin, changeEveryMs, sixtyKeys } from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** A change is over when every group has what it is to have: not while one of them is down. */
+/** A change completes only when every group has its shards, so not while one of them is down. */
 export const joinLeave: ShardScenario = {
   row: '5B1',
   name: 'JoinLeave',
@@ -35,7 +35,7 @@ export const joinLeave: ShardScenario = {
   },
 };
 
-/** Whoever leads next finishes what a controller has begun. */
+/** The next leader completes a change that its predecessor began. */
 export const recoverController: ShardScenario = {
   row: '5B2',
   name: 'RecoverCtrler',
@@ -52,7 +52,7 @@ export const recoverController: ShardScenario = {
 export const concurrentControllers = concurrent('5C1', 'ConcurrentReliable', false);
 export const concurrentControllersUnreliable = concurrent('5C2', 'ConcurrentUnreliable', true);
 
-/** A controller that others have replaced does not finish its change when it returns. */
+/** A deposed controller's uncommitted change has no effect when it returns. */
 export const partitionControllerJoin: ShardScenario = {
   row: '5C3',
   name: 'PartitionControllerJoin',
@@ -69,7 +69,10 @@ export const partitionControllerJoin: ShardScenario = {
     lab.sleep(2 * electionMs);
     lab.plan.refresh();
     const { latest } = lab.plan;
-    assertThat(Object.keys(latest.groups).join() === nameOf(0), 'an old controller has its way');
+    assertThat(
+      Object.keys(latest.groups).join() === nameOf(0),
+      'the change of a deposed controller took effect',
+    );
     lab.plan.settle();
     lab.crash(1, 2);
     texts.check();
@@ -84,7 +87,7 @@ export const partitionRecovery = [
   recovery('5C7', 'PartitionRecoveryUnreliableClerks', { rounds: 3, unreliable: true, clerks: 5 }),
 ];
 
-/** Four controllers, each with a group of its own that joins and leaves for two seconds. */
+/** Four controller clients each add and remove their own group for two seconds. */
 function concurrent(row: string, name: string, unreliable: boolean): ShardScenario {
   const run = (lab: ShardLab) => {
     const { texts, clerks } = begin(lab);
@@ -113,11 +116,11 @@ function concurrent(row: string, name: string, unreliable: boolean): ShardScenar
 interface Recovery {
   readonly rounds: number;
   readonly unreliable: boolean;
-  /** Clerks that work on any key for a minute meanwhile. */
+  /** The number of clients that access random keys for a minute meanwhile. */
   readonly clerks?: number;
 }
 
-/** The controller's leader is cut off in the midst of changes, again and again, and returns. */
+/** The controller's leader is repeatedly partitioned during changes, and then reconnected. */
 function recovery(row: string, name: string, options: Recovery): ShardScenario {
   const { rounds, unreliable, clerks: count = 0 } = options;
   const run = (lab: ShardLab) => {
@@ -133,7 +136,7 @@ function recovery(row: string, name: string, options: Recovery): ShardScenario {
   return { row, name, groups: 2, unreliable, planner: 'first group', run };
 }
 
-/** The second group joins, or leaves, and the controller's leader is cut off meanwhile. */
+/** Adds or removes the second group while the controller's leader is partitioned. */
 function changeWithoutLeader(lab: ShardLab): void {
   const isThere = Object.keys(lab.plan.latest.groups).length === 2;
   const { number } = lab.plan.latest;

@@ -1,4 +1,4 @@
-/** The store over one group or many, with sixty keys (rows 5A1 to 5A14). */
+/** Scenarios for a store with sixty keys over one or many groups (rows 5A1 to 5A14). */
 import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
@@ -10,12 +10,12 @@ import { workTogether } from './lab/workTogether.js';
 import type { ShardScenario } from './shardScenario.js';
 
 export const sixtyKeys = Array.from({ length: 60 }, (_, number) => String(number));
-/** The rest between two changes, ms. */
+/** The pause between two plan changes, in ms. */
 export const changeEveryMs = 200;
 const newcomers = [1, 2, 3, 4, 5, 6, 7, 8];
 const many = 1 + newcomers.length;
 
-/** The first configuration gives everything to the first group. */
+/** The first configuration assigns all shards to the first group. */
 export const initQuery: ShardScenario = {
   row: '5A1',
   name: 'InitQuery',
@@ -28,7 +28,7 @@ export const initQuery: ShardScenario = {
   },
 };
 
-/** One group goes on without its leader. */
+/** A single group survives the crash of its leader. */
 export const staticOneGroup: ShardScenario = {
   row: '5A2',
   name: 'StaticOneShardGroup',
@@ -42,7 +42,7 @@ export const staticOneGroup: ShardScenario = {
   },
 };
 
-/** A group that joins has some of the keys, and the other the rest. */
+/** After a join, each of two groups serves some of the keys. */
 export const joinBasic: ShardScenario = {
   row: '5A3',
   name: 'JoinBasic',
@@ -71,7 +71,7 @@ export const joinBasic: ShardScenario = {
   },
 };
 
-/** What has moved is forgotten where it was. */
+/** A source group deletes the data that has moved. */
 export const deleteBasic: ShardScenario = {
   row: '5A4',
   name: 'DeleteBasic',
@@ -91,7 +91,7 @@ export const deleteBasic: ShardScenario = {
   },
 };
 
-/** A group takes over from another, and gives all back. */
+/** A group takes over all shards from another, and then gives them back. */
 export const joinLeaveBasic: ShardScenario = {
   row: '5A5',
   name: 'JoinLeaveBasic',
@@ -118,7 +118,7 @@ export const joinLeaveBasic: ShardScenario = {
 export const manyJoinLeave = manyChanges('5A6', 'ManyJoinLeaveReliable', false);
 export const manyJoinLeaveUnreliable = manyChanges('5A7', 'ManyJoinLeaveUnreliable', true);
 
-/** Nothing is lost when all groups lose power. */
+/** Nothing is lost when all groups crash. */
 export const shutdown: ShardScenario = {
   row: '5A8',
   name: 'Shutdown',
@@ -135,7 +135,7 @@ export const shutdown: ShardScenario = {
   },
 };
 
-/** Groups that are down hold nobody up who asks the others. */
+/** Failed groups do not block requests to the others. */
 export const progressShutdown: ShardScenario = {
   row: '5A9',
   name: 'ProgressShutdown',
@@ -155,7 +155,7 @@ export const progressShutdown: ShardScenario = {
   },
 };
 
-/** While a group comes and goes without pause, what does not move is served as ever. */
+/** While a group repeatedly joins and leaves, the shards that do not move are still served. */
 export const progressJoin: ShardScenario = {
   row: '5A10',
   name: 'ProgressJoin',
@@ -201,7 +201,7 @@ export const oneClerkUnreliable = withClerks('5A12', 'OneConcurrentClerkUnreliab
 export const manyClerks = withClerks('5A13', 'ManyConcurrentClerkReliable', 10, false);
 export const manyClerksUnreliable = withClerks('5A14', 'ManyConcurrentClerkUnreliable', 10, true);
 
-/** The first group has everything, and the keys are written. */
+/** Sets up a scenario: the first group owns all shards, and all keys are written. */
 export function begin(lab: ShardLab, length = 5) {
   if (lab.controller !== lab.groups[0]) lab.plan.join(0);
   const clerks = new ShardClerks(lab);
@@ -224,7 +224,7 @@ function leaveAll(lab: ShardLab, groups: readonly number[]): void {
   }
 }
 
-/** Eight groups join, one after the other, and leave again. */
+/** Eight groups join one after another, and then leave. */
 function manyChanges(row: string, name: string, unreliable: boolean): ShardScenario {
   const run = (lab: ShardLab) => {
     const { texts, clerks } = begin(lab);
@@ -240,7 +240,7 @@ function manyChanges(row: string, name: string, unreliable: boolean): ShardScena
   return { row, name, groups: many, unreliable, planner: 'first group', run };
 }
 
-/** Clerks work on any key for twenty seconds, while eight groups join, and leave. */
+/** Clients access random keys for twenty seconds, while eight groups join and leave. */
 function withClerks(row: string, name: string, count: number, unreliable: boolean): ShardScenario {
   const run = (lab: ShardLab) => {
     const { clerks } = begin(lab);

@@ -1,7 +1,7 @@
-/** A row of the scenario table on shards: a test of the labs, as a function of their harness. */
+/** A sharding scenario: one test of the MIT labs, as a function of the test harness. */
 import type { ShardLab, ShardLabSettings } from './lab/shardLab.js';
 
 export interface ShardScenario extends ShardLabSettings {
-  /** Throws `ScenarioFailed` where something that the row asserts does not hold. */
+  /** Throws `ScenarioFailed` if one of the scenario's assertions fails. */
   run(lab: ShardLab): void;
 }

@@ -1,6 +1,6 @@
 /**
- * The scenario table on shards: what the tests of the MIT labs on a shard controller, and on a
- * sharded store, set up and assert.
+ * All sharding scenarios, modelled on the MIT labs' tests of a shard controller and a sharded
+ * store.
  */
 
 import * as challenges from './challenges.js';

@@ -1,11 +1,11 @@
-/** Groups that have their shards, and serve nothing else (rows S1 and S2). */
+/** Scenarios in which groups serve only their own shards (rows S1 and S2). */
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys } from './lab/evenKeys.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import { Texts } from './lab/texts.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** A group that is down takes its own keys with it, and no others. */
+/** When a group is down, only its own keys are unavailable. */
 export const staticShards: ShardScenario = {
   row: 'S1',
   name: 'StaticShards',
@@ -29,7 +29,7 @@ export const staticShards: ShardScenario = {
   },
 };
 
-/** A group refuses what is not its own, also from who takes it for the only one. */
+/** A group rejects keys that it does not own, even from a client that knows no other group. */
 export const rejection: ShardScenario = {
   row: 'S2',
   name: 'Rejection',

@@ -1,7 +1,6 @@
 /**
- * For tests: the leader of a group, with its state machine and the driver of its moves as they are.
- * What it does follows from what it was told, so that what was once seen of it is known for all the
- * worlds in which it is told the same.
+ * Runs a group's leader, with its real state machine and mover, as a pure function of its inputs.
+ * The model checker can therefore reuse the result for all states with the same inputs.
  */
 import type { Office } from '../../actors/applying/office.js';
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
@@ -9,54 +8,54 @@ import { PromptPromise } from '../../sim/groups/promptPromise.js';
 
 export type Machine = StateMachine<unknown, unknown, unknown, unknown>;
 
-/** The state machine of a group, which asks others by `execute`. */
+/** Creates a group's state machine, which reaches other groups through `execute`. */
 export type MakeMachine = (
   group: string,
   execute: (to: string, command: unknown) => PromptPromise<unknown>,
 ) => Machine;
 
-/** An order that a leader has given: to another group, or to its own. */
+/** A command that a leader has sent to another group, or proposed to its own. */
 export interface Ask {
   readonly to: string;
   readonly command: unknown;
 }
 
-/** What a leader may be told. */
+/** An input to a leader. */
 export type News =
-  /** Its group has applied this. */
+  /** The leader's group has applied a command. */
   | { readonly type: 'applied'; readonly command: unknown; readonly index: number }
-  /** The answer to its so-manyth ask; without one it will never know. */
+  /** The response to the leader's request with index `ask`. Without `answer`, it was lost. */
   | { readonly type: 'answered'; readonly ask: number; readonly answer?: unknown }
   | { readonly type: 'woken' };
 
-/** A leader, elected when its group was as a snapshot says, and what it was told since. */
+/** A leader's initial snapshot, and all its inputs since its election. */
 export interface DriverHistory {
   readonly group: string;
   readonly term: number;
-  /** Its bytes as letters. */
+  /** The snapshot's bytes, one per character. */
   readonly snapshot: string;
   readonly news: readonly News[];
 }
 
-/** What it has come to. */
+/** A leader's state after its inputs. */
 export interface DriverState {
-  /** All that it ever asked, in order. */
+  /** All requests that it has sent, in order. */
   readonly asks: readonly Ask[];
-  /** Those that wait for an answer, by their places. */
+  /** The indexes of the requests that await a response. */
   readonly open: readonly number[];
   readonly isResting: boolean;
-  /** What its state machine has become. */
+  /** The current snapshot of its state machine. */
   readonly snapshot: string;
 }
 
-/** Lets a leader live through its history. */
+/** Replays a leader's history. */
 export function driverAfter(history: DriverHistory, make: MakeMachine): DriverState {
   const life = new Life(history, make);
   for (const one of history.news) life.tell(one);
   return life.state;
 }
 
-/** At what time all of it is done, ms: moves do not depend on time. */
+/** The constant time of the model, in ms. Moves do not depend on time. */
 export const at = 1;
 
 class Life {
@@ -133,12 +132,12 @@ export function entryAt(index: number) {
   return { index, term: 1, at, random: () => 0 };
 }
 
-/** A snapshot as text: its bytes as letters. */
+/** Returns a machine's snapshot as a string, one byte per character. */
 export function snapshotOf(machine: Machine): string {
   return [...machine.snapshot()].map((chunk) => String.fromCharCode(...chunk)).join('');
 }
 
-/** The same state machine, as a snapshot has it. */
+/** Restores a machine from such a string. */
 export function openedAt(machine: Machine, snapshot: string): Machine {
   machine.restore([Uint8Array.from(snapshot, (letter) => letter.charCodeAt(0))]);
   return machine;

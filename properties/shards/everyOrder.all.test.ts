@@ -1,11 +1,11 @@
-/** One move, and one there and back, in every order of events. */
+/** Model-checks single and repeated shard moves over every interleaving. */
 import { describe, expect, it } from 'vitest';
 import { sampleOf } from '../support/extent.js';
 import type { MakeMachine } from './driver.fixture.js';
 import { type EveryOrderOptions, exploreMoves } from './everyOrder.fixture.js';
 import { shardedText } from './shardedText.fixture.js';
 
-/** With how many worlds there are, so that nobody explores less without noticing. */
+/** Each case has a minimum state count, so that a shrinking search is noticed. */
 const extents: readonly (readonly [EveryOrderOptions, worldsMin: number])[] = [
   [{ moves: ['ab'], leaders: 1, losses: 2 }, 300],
   [{ moves: ['ab'], leaders: 2, losses: 1 }, 12_000],
@@ -27,7 +27,7 @@ describe('a shard that moves', () => {
 
   const mutants: readonly (readonly [string, MakeMachine, string])[] = [
     [
-      'a driver takes silence for a refusal',
+      'a mover treats a lost response as a rejection',
       (group, execute) =>
         shardedText(group, (to, command) =>
           execute(to, command).catch(() => ({ verdict: 'refused' })),
@@ -35,13 +35,13 @@ describe('a shard that moves', () => {
       'two groups serve it',
     ],
     [
-      'a leader does not go on with what is open',
+      'a leader does not resume open moves',
       (group, execute) => ({ ...shardedText(group, execute), lead: () => () => {} }),
-      'nobody will ever serve it',
+      'no group will ever serve it',
     ],
   ];
 
-  it.each(mutants)('would not, if %s', (_, make, wrong) => {
+  it.each(mutants)('breaks if %s', (_, make, wrong) => {
     const found = exploreMoves({ moves: ['ab'], make });
     expect(found.wrong).toBe(wrong);
     expect(found.trace.length).toBeGreaterThan(0);

@@ -1,9 +1,8 @@
 /**
- * For tests: every order of events of moves between groups, with the tables, the statechart and the
- * drivers that ship. Whatever was ever sent may arrive now, again, or never; leaders are deposed at
- * any time, hear nothing of it, and go on driving. A group is what its log has made of it: that its
- * servers agree on that is Raft, and is searched elsewhere. It may crash between any two entries,
- * since it always goes on from a snapshot.
+ * A model checker for shard moves, with the production tables, statechart and movers. Any message
+ * may arrive now, again or never. Leaders may be deposed at any time, and keep running unaware. A
+ * group is modelled as one state machine, since Raft itself is tested elsewhere. It is restored
+ * from a snapshot for each entry, which models a crash between any two entries.
  */
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import { entryAt, type Machine, type MakeMachine, openedAt, snapshotOf } from './driver.fixture.js';
@@ -12,35 +11,35 @@ import { Numbered } from './numbered.fixture.js';
 import { shardedText } from './shardedText.fixture.js';
 
 export interface EveryOrderOptions {
-  /** One after another or at once: `ab` goes from group `a`, which begins with all, to `b`. */
+  /** The moves, in any order. `ab` moves the shard from group `a`, its first owner, to `b`. */
   readonly moves: readonly string[];
-  /** How many leaders each group that gives has, one after another (2). */
+  /** The number of successive leaders of each source group. Default: 2. */
   readonly leaders?: number;
-  /** How many answers each of them may lose (1). */
+  /** The number of responses that each leader may lose. Default: 1. */
   readonly losses?: number;
-  /** How often clients append something (1). */
+  /** The number of client appends. Default: 1. */
   readonly writes?: number;
-  /** The state machine of a group. */
+  /** Creates a group's state machine. */
   readonly make?: MakeMachine;
 }
 
 export interface Explored {
   readonly worlds: number;
-  /** What is wrong, */
+  /** The violated invariant, if any. */
   readonly wrong: string | undefined;
-  /** and the shortest way there. */
+  /** The shortest sequence of steps that leads to the violation. */
   readonly trace: readonly string[];
 }
 
-/** All of it by number. */
+/** A state of the model. Its components are interned as numbers. */
 interface World {
-  /** The state of each group, */
+  /** The state of each group. */
   readonly groups: readonly number[];
-  /** and its leaders, by election: the last one of a group leads it. */
+  /** All leaders, in order of election. A group's last one is its current leader. */
   readonly leaders: readonly number[];
-  /** Leaders that have crashed, by their places there: what they sent may arrive all the same. */
+  /** The indexes of crashed leaders. Their messages may still arrive. */
   readonly gone: readonly number[];
-  /** What was answered to orders for which somebody waits. */
+  /** The responses to commands that a leader is waiting for. */
   readonly answers: readonly (readonly [order: number, answer: number])[];
   /** Moves that have not begun. */
   readonly due: readonly string[];
@@ -49,7 +48,7 @@ interface World {
 
 type Step = readonly [label: string, next: World];
 
-/** Tries every order there is. */
+/** Explores every interleaving, and stops at the first violation. */
 export function exploreMoves(options: EveryOrderOptions): Explored {
   const explorer = new Explorer(options);
   const first = explorer.start();
@@ -81,10 +80,10 @@ export function exploreMoves(options: EveryOrderOptions): Explored {
   }
   const stuck = firstStuck(comesFrom, serving);
   if (stuck === undefined) return { worlds: worlds.length, wrong: undefined, trace: [] };
-  return { worlds: worlds.length, wrong: 'nobody will ever serve it', trace: traceTo(stuck) };
+  return { worlds: worlds.length, wrong: 'no group will ever serve it', trace: traceTo(stuck) };
 }
 
-/** The first world from which none can be reached in which somebody serves. */
+/** Returns the first state from which no state with a serving group is reachable. */
 function firstStuck(
   comesFrom: readonly (readonly number[])[],
   serving: readonly number[],
@@ -102,7 +101,7 @@ function firstStuck(
   return stuck < 0 ? undefined : stuck;
 }
 
-/** What comes of an entry. */
+/** The new group state and the result after applying an entry. */
 interface Applied {
   readonly state: number;
   readonly answer: number;
@@ -115,7 +114,7 @@ class Explorer {
   readonly #answers = new Numbered<unknown>();
   readonly #leaders: Leaders;
   readonly #applied = new Map<string, Applied>();
-  /** By state, what clients read there, if it is served. */
+  /** Memoizes the shard's text for each group state. Undefined if the shard is not served. */
   readonly #read = new Map<number, string | undefined>();
 
   constructor(options: EveryOrderOptions) {
@@ -133,7 +132,7 @@ class Explorer {
     return { groups, leaders, gone: [], answers: [], due: moves, acknowledged: '' };
   }
 
-  /** What clients read, of each group that serves them. */
+  /** The shard's text in each group that serves it. */
   served({ groups }: World): string[] {
     return groups.flatMap((state, place) => this.#readIn(state, place) ?? []);
   }
@@ -181,7 +180,7 @@ class Explorer {
     }
   }
 
-  /** What one of the leaders may be told next; or another one is elected. */
+  /** Yields the steps of one leader: its possible inputs, and the election of a successor. */
   *#led(world: World, place: number): Generator<Step> {
     const number = world.leaders[place]!;
     const { group, term, open, isResting, mayLose } = this.#leaders.get(number);
@@ -190,14 +189,14 @@ class Explorer {
       this.#tidied({ ...world, leaders: world.leaders.with(place, next) });
     for (const { ask, order } of open) {
       for (const [known, answer] of world.answers) {
-        // Its own group answers by what it applies.
+        // The leader's own group responds by applying the entry.
         if (known !== order || this.#leaders.orders.get(order).to === group) continue;
         const heard = this.#answers.get(answer);
         const next = this.#leaders.told(number, { type: 'answered', ask, answer: heard });
-        yield [`${who} hears ${JSON.stringify(heard)}`, told(next)];
+        yield [`${who} receives ${JSON.stringify(heard)}`, told(next)];
       }
       const lost = mayLose && this.#leaders.told(number, { type: 'answered', ask });
-      if (lost !== false) yield [`${who} hears nothing`, told(lost)];
+      if (lost !== false) yield [`${who} loses a response`, told(lost)];
     }
     if (isResting) yield [`${who} wakes`, told(this.#leaders.told(number, { type: 'woken' }))];
     const isLast = this.#leaderOf(world, group) === place;
@@ -208,7 +207,7 @@ class Explorer {
     yield [`${who} crashes, and another is elected`, this.#tidied({ ...world, leaders, gone })];
   }
 
-  /** Without answers for which nobody waits. */
+  /** Drops the responses that no leader is waiting for. */
   #tidied(world: World): World {
     const left = world.leaders.filter((_, place) => !world.gone.includes(place));
     const open = new Set(
@@ -227,11 +226,11 @@ class Explorer {
     return this.#leaders.after({ group, term, snapshot, news: [] });
   }
 
-  /** A group applies a command, and so does whoever leads it; the same world if nothing changes. */
+  /** Applies a command in a group and on its leader. Returns the same state if nothing changes. */
   #apply(world: World, name: string, command: unknown): readonly [World, answer: number] {
     const place = this.#names.indexOf(name);
     const state = world.groups[place]!;
-    // Of entries only those have to have numbers of their own with which moves begin.
+    // Only entries that begin a move need distinct indexes.
     const index = 1 + this.#options.moves.length - world.due.length;
     const { state: next, answer } = this.#after(state, place, command, index);
     if (next === state) return [world, answer];
@@ -265,7 +264,7 @@ class Explorer {
 
   #machine(name: string, snapshot?: string): Machine {
     const machine = this.#options.make(name, () => {
-      throw new Error('only leaders ask');
+      throw new Error('only leaders send requests');
     });
     return snapshot === undefined ? machine : openedAt(machine, snapshot);
   }

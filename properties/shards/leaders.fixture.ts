@@ -1,7 +1,4 @@
-/**
- * For tests: all that was seen of leaders that drive moves. What one does follows from what it was
- * told, so that it is asked once for all the worlds in which it is told the same.
- */
+/** Interns and memoizes the states of leaders for the model checker of shard moves. */
 import {
   type Ask,
   type DriverHistory,
@@ -11,17 +8,17 @@ import {
 } from './driver.fixture.js';
 import { Numbered } from './numbered.fixture.js';
 
-/** A leader in some state, with one of the histories that lead there. */
+/** A leader's state, with one of the histories that lead to it. */
 interface Leader {
   readonly group: string;
   readonly term: number;
   readonly history: DriverHistory;
-  /** All that it ever asked for: by their numbers, in order. */
+  /** The interned ids of all commands that it has sent, sorted. */
   readonly orders: readonly number[];
-  /** For what it waits: which of its asks that is, and for which order. */
+  /** Its pending requests: the index of each, and the id of its command. */
   readonly open: readonly { readonly ask: number; readonly order: number }[];
   readonly isResting: boolean;
-  /** Whether it may miss another answer. */
+  /** Whether it may lose another response. */
   readonly mayLose: boolean;
 }
 
@@ -41,7 +38,7 @@ export class Leaders {
     return this.#leaders.get(number);
   }
 
-  /** What a leader becomes that is told this. */
+  /** Returns the leader's state after one more input. */
   told(number: number, news: News): number {
     const key = `${number} ${JSON.stringify(news)}`;
     let next = this.#told.get(key);
@@ -54,8 +51,8 @@ export class Leaders {
   }
 
   /**
-   * The leader with this history. Two are the same if they have asked for the same, wait for the
-   * same, and have the same state: a driver knows nothing that its last ask does not show.
+   * Returns the leader state for a history. Two are equal if they have the same sent commands,
+   * pending requests and snapshot, because a mover's last request reveals all its private state.
    */
   after(history: DriverHistory): number {
     const { group, term, news } = history;

@@ -1,4 +1,6 @@
-/** The laws of shards that move: in random runs, in chosen ones, with a crash at every entry. */
+/**
+ * Checks the invariants of shard moves in random runs, and with a fault at every step of a move.
+ */
 import { describe, expect, it } from 'vitest';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import type { Fault } from '../../sim/faults/fault.js';
@@ -17,7 +19,7 @@ import {
 } from './playShards.js';
 import { shardSchedules } from './shardSchedules.js';
 
-/** What random runs must have met, or the laws were not tried. */
+/** The situations that the random runs must cover. */
 const required = [
   'a shard was on its way',
   'a shard came to another group',
@@ -29,7 +31,7 @@ const required = [
   'an answer showed an operation of unknown outcome',
 ];
 
-it('they hold in random runs, and are tried', () => {
+it('the invariants hold in random runs, which exercise them', () => {
   const steps = campaign<unknown>({
     schedules: shardSchedules(),
     play: (one) => playShards(one as ShardsCase),
@@ -39,12 +41,12 @@ it('they hold in random runs, and are tried', () => {
   });
   const { failures, sometimes } = [...steps].at(-1)!;
   expect(failures).toEqual([]);
-  // What is rare happens in some of many runs only.
+  // Rare situations only occur when there are many runs.
   const missed = required.filter((what) => !sometimes[what]);
   expect(missed.length).toBeLessThanOrEqual(triesAll ? 0 : 3);
 });
 
-/** So many of them, which lie as far apart as they can: each entry of a move takes several. */
+/** Picks `count` evenly spaced moments. */
 function evenly(moments: readonly number[], count: number): readonly number[] {
   const apart = moments.length / count;
   return Array.from({ length: count }, (_, n) => moments[Math.floor((n + 0.5) * apart)]!);
@@ -66,8 +68,8 @@ describe('one move', () => {
   };
 
   /**
-   * Whenever anything happens while it is under way, virtual ms; and among these when each of its
-   * entries is applied on a server, and the last one before that.
+   * Returns the virtual times of all events during the move. `entries` are those at which a server
+   * applies one of the move's entries, and the event times just before them.
    */
   function momentsOf(seed: number) {
     const watch = nobodyHoldsForEver(shardView).watch();
@@ -115,7 +117,7 @@ describe('one move', () => {
   const cases = faults.flatMap((fault) => ['west', 'east'].map((group) => ({ fault, group })));
 
   it.each(sampleOf(cases, 3))(
-    'survives $fault.kind in $group, whenever that comes',
+    'survives $fault.kind in $group at any moment',
     ({ fault, group }) => {
       const all = fault.kind === 'crash' ? entries : evenly(moments, 40);
       for (const at of triesAll ? all : evenly(all, 2)) {

@@ -1,4 +1,4 @@
-/** For tests: values by number, so that what is compared often is short. */
+/** Interns values as small integers, which are cheap to compare. */
 export class Numbered<T> {
   readonly #numbers = new Map<string, number>();
   readonly #values: T[] = [];

@@ -1,6 +1,6 @@
 /**
- * The plan of all groups, in whose logs it stands: groups join, leave and are lost while clients
- * count and servers fail, and in the end every shard is where it is to be.
+ * Tests the shard plan: groups join, leave and are lost under load and faults, and every shard must
+ * end up where the plan assigns it.
  */
 import { describe, expect, it } from 'vitest';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
@@ -19,7 +19,7 @@ import { sumShards } from './vanishingSums.js';
 const names = ['west', 'east', 'north'];
 const laws = [...shardLaws, planBecomesTrue];
 
-/** An event for the plan, which this group has. */
+/** A load item that sends a plan event to a group. */
 const planned = (at: number, event: ShardsEvent, group = 'west'): GroupLoadItem<any> => ({
   at,
   client: 9,
@@ -29,7 +29,7 @@ const planned = (at: number, event: ShardsEvent, group = 'west'): GroupLoadItem<
 
 const joinAll: ShardsEvent = { type: 'join', groups: { west: [], east: [], north: [] } };
 
-/** Clients that add and ask, from here to there, virtual ms. */
+/** Client additions and queries between two virtual times, in ms. */
 const counting = (from: number, to: number): GroupLoadItem<any>[] =>
   Array.from({ length: (to - from) / 10 }, (_, n) => {
     const item = { at: from + n * 10, client: n % 4 };
@@ -41,7 +41,7 @@ describe('groups with a plan', () => {
   const kinds = ['crash', 'kill', 'pause', 'isolate', 'crashAll'] as const;
 
   it.each(Array.from({ length: triesAll ? 40 : 4 }, (_, seed) => seed))(
-    'come to what it says, whoever joins, leaves and fails (seed %i)',
+    'converge to it under joins, leaves and faults (seed %i)',
     (seed) => {
       let drawn = 0;
       const below = (bound: number) => draw(seed, 7, drawn++, 0) % bound;
@@ -55,7 +55,7 @@ describe('groups with a plan', () => {
         ];
         return events[below(3)]!;
       };
-      // Whoever has the plan takes it: the others refuse.
+      // Send each event to every group. Only the planner accepts it.
       const events = Array.from({ length: 10 }, () => {
         const [at, event] = [700 + below(1_800), some()];
         return names.map((group) => planned(at, event, group));
@@ -75,7 +75,7 @@ describe('groups with a plan', () => {
   );
 });
 
-/** Groups whose clients count, and how they are asked. */
+/** Creates a simulation under load, with helpers to query it. */
 function worldOf(seed: number) {
   const groups = new SimulatedGroups({
     schedule: { ...benignGroups(names, 3, 20_000), load: counting(600, 3_000) },
@@ -83,7 +83,7 @@ function worldOf(seed: number) {
     stateMachine: shardedSums('west'),
     directions: shardDirections,
   });
-  /** What a group answers, or whoever has it; undefined for a refusal. */
+  /** Sends a request to the given group, or to the owner. Returns undefined if it is rejected. */
   const ask = (what: object, group?: string): unknown => {
     let answer: unknown;
     groups.request({ client: 20, ...what, ...(group && { group }) }, ({ output }) => {
@@ -97,7 +97,7 @@ function worldOf(seed: number) {
   return { groups, ask, status };
 }
 
-it('a group without a majority holds up nothing, and gets its part when it is back', () => {
+it('a group without a quorum blocks no shard, and gets its share when it returns', () => {
   const { groups, ask, status } = worldOf(1);
   groups.runUntil(600);
   const heals = [0, 1].map((server) => groups.group('north').begin({ kind: 'crash', server }));
@@ -115,10 +115,10 @@ it('a group without a majority holds up nothing, and gets its part when it is ba
   expect(status('north').owned).not.toEqual([]);
 });
 
-describe('the group that has the plan', () => {
+describe('the planner group', () => {
   const leaveFirst: ShardsEvent = { type: 'leave', groups: ['west'] };
 
-  it('can leave, and passes it on to the next one', () => {
+  it('can leave, and hands the plan to the next group', () => {
     const { groups, ask, status } = worldOf(1);
     groups.runUntil(600);
     groups.request(planned(0, joinAll));
@@ -140,7 +140,7 @@ describe('the group that has the plan', () => {
     }
   });
 
-  it('tells all others who has it, should that one be lost before it hears of it', () => {
+  it('announces its successor to all groups, in case the successor is lost', () => {
     const { groups, status } = worldOf(2);
     groups.runUntil(600);
     groups.request(planned(0, joinAll));
@@ -156,21 +156,21 @@ describe('the group that has the plan', () => {
   });
 });
 
-/** What a sum is at least, and at most. */
+/** The lower and upper bound of a shard's sum: acknowledged and attempted additions. */
 function acknowledged(history: readonly Operation<any>[], shard: number): [number, number] {
   const adds = history.filter(({ kind, input }) => kind === 'command' && input.shard === shard);
   return [adds.filter(({ outcome }) => outcome === 'done').length, adds.length];
 }
 
-describe('a group that is lost for good', () => {
+describe('a permanently lost group', () => {
   const seeds = Array.from({ length: triesAll ? 10 : 1 }, (_, place) => place + 1);
 
   it.each(seeds.flatMap((seed) => ['east', 'west'].map((lost) => ({ lost, seed }))))(
-    'leaves the others as they are, and serves nobody when it returns: $lost (seed $seed)',
+    'does not affect the others, and serves nothing on return: $lost (seed $seed)',
     ({ lost, seed }) => {
       const { groups, ask, status } = worldOf(seed);
       groups.runUntil(600);
-      // Some shards may be on their way to it, and from it, when it is lost.
+      // Shards may be in flight to and from the group when it is lost.
       groups.request(planned(0, joinAll));
       groups.runUntil(700 + 40 * seed);
       const heals = [0, 1, 2].map((server) => groups.group(lost).begin({ kind: 'crash', server }));
@@ -188,7 +188,7 @@ describe('a group that is lost for good', () => {
         const answers = names.map((group) => ask({ query: { shard } }, group));
         expect(answers.filter((answer) => answer !== undefined)).toHaveLength(1);
         expect(answers[names.indexOf(lost)]).toBeUndefined();
-        // What it had began anew, or is as it was before it came there.
+        // The lost group's shards restart empty, or revert to their state before they moved there.
         const sum = answers.find((answer) => answer !== undefined)!;
         const [least, most] = acknowledged(groups.result().history, shard);
         expect(sum).toBeLessThanOrEqual(most);

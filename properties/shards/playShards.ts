@@ -1,4 +1,4 @@
-/** Plays schedules in which shards move between groups, under all laws about them. */
+/** Runs schedules with shard moves, checking all sharding invariants. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { server as serverMachine } from '../../machines/server.js';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
@@ -31,13 +31,13 @@ export interface ShardsCase {
 }
 
 export interface PlayShardsOptions {
-  /** Another machine in place of the servers': a mutant. */
+  /** Replaces the Raft server statechart, for mutation tests. */
   readonly machine?: typeof serverMachine | undefined;
   readonly laws?: readonly Law[] | undefined;
   readonly groupsLaws?: readonly GroupsLaw[] | undefined;
 }
 
-/** How clients read what `sharded` refuses. */
+/** Routing rules for the redirects that `sharded` throws. */
 export const shardDirections: Directions = {
   partOf: (what) => (what as Partial<Add> | undefined)?.shard ?? 0,
   whereInstead(outcome) {
@@ -59,17 +59,17 @@ export const shardView: ShardView = {
   },
 };
 
-/** Has the group that is given it begin to move shards. */
+/** The command that starts a move in the group that receives it. */
 export function moveOrder(move: Shards & { readonly to: string }): unknown {
   return jsonShardCodec.order({ order: 'begin', ...move });
 }
 
-/** Has the first group change the plan. */
+/** The command that applies an event to the plan. */
 export function planOrder(event: ShardsEvent): unknown {
   return jsonShardCodec.order({ order: 'plan', event });
 }
 
-/** Each shard is a sum by itself, wherever it is. */
+/** The linearizability model: an independent sum per shard. */
 const sums: Model<number, Add | undefined, number> = {
   initial: 0,
   step: (sum, add, output) => runningSum.step(sum, add?.by, output),
@@ -84,7 +84,7 @@ const sums: Model<number, Add | undefined, number> = {
     ),
 };
 
-/** Those of each group: enough to see that its servers agree. The ordinary search has the rest. */
+/** Per-group invariants: only that replicas agree. The single-cluster search checks the rest. */
 const lawsOfGroups: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 export const shardLaws: readonly GroupsLaw[] = [
@@ -94,13 +94,13 @@ export const shardLaws: readonly GroupsLaw[] = [
   ...linearizability(sums),
 ];
 
-/** The state machine of one server: the sums that its group has. */
+/** Returns the factory for each server's sharded state machine. */
 export function shardedSums(first: string) {
   return ({ group, execute }: GroupServer): StateMachine<any, any, any, any> =>
     sharded(vanishingSums(), { group, isFirst: group === first, neighbours: { execute } });
 }
 
-/** Plays one case to its end, or to the first broken law. */
+/** Runs one case to its end, or to the first violation. */
 export function playShards({ schedule, seed }: ShardsCase, options: PlayShardsOptions = {}): Run {
   const { laws = lawsOfGroups, groupsLaws = shardLaws, machine } = options;
   const stateMachine = shardedSums(schedule.groups[0]!);

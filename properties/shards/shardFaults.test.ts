@@ -1,4 +1,4 @@
-/** Faults that only groups can have (X1 to X3 of the catalogue), each in a run of its own. */
+/** Tests the faults that only sharded clusters can have (X1 to X3 in the fault catalogue). */
 import { describe, expect, it } from 'vitest';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../sim/run.js';
@@ -6,14 +6,14 @@ import { moveOrder, planOrder, playShards } from './playShards.js';
 import { type Add, sumShards } from './vanishingSums.js';
 
 const joinedMs = 600;
-/** By then each group has its part. */
+/** By this time each group has received its shards. */
 const dividedMs = 1_200;
 const endMs = 2_600;
 
 const toFirst = (at: number, command: unknown) => ({ at, client: 9, group: 'west', command });
 const joins = toFirst(joinedMs, planOrder({ type: 'join', groups: { east: [], north: [] } }));
 
-/** Somebody adds to each shard in turn, again and again. */
+/** Additions that cycle through the shards. */
 const adds = Array.from({ length: 160 }, (_, n) => ({
   at: dividedMs + n * 8,
   client: n % 4,
@@ -25,7 +25,7 @@ const schedule: GroupsSchedule = {
   quietMs: 4_000,
 };
 
-/** How long clients waited at most for what they asked of some shards while this went on, ms. */
+/** The highest latency, in ms, of the requests for `shards` that began between `from` and `to`. */
 function longestWait(
   { history }: Run,
   shards: readonly number[],
@@ -41,7 +41,7 @@ function longestWait(
   return Math.max(...waits);
 }
 
-describe('X1: the group with the plan', () => {
+describe('X1: the planner group', () => {
   const downMs = dividedMs + 200;
   // West has shards 0 to 2, and east 3 to 5.
   const moves = toFirst(
@@ -57,10 +57,10 @@ describe('X1: the group with the plan', () => {
         ],
       },
     ],
-    ['is cut off', { cutOffs: [{ at: downMs, dur: 1_000, group: 'west' }] }],
+    ['is partitioned', { cutOffs: [{ at: downMs, dur: 1_000, group: 'west' }] }],
   ];
 
-  it.each(faults)('%s: the others move what it wants, and are served', (_, fault) => {
+  it.each(faults)('%s: the others follow the plan and keep serving', (_, fault) => {
     const run = playShards({
       schedule: { ...schedule, ...fault, load: [joins, ...adds, moves] },
       seed: 1,
@@ -70,7 +70,7 @@ describe('X1: the group with the plan', () => {
     expect(longestWait(run, [3, 4, 5, 6, 7], downMs, downMs + 900)).toBeLessThan(300);
   });
 
-  it('has two leaders who both drive, and one has not heard of the other', () => {
+  it('has a deposed and a new leader that both run moves', () => {
     const isolate = { kind: 'isolate', server: 'leader' } as const;
     const windows = [4, 12].map((ms) => ({
       at: joinedMs + ms,
@@ -89,11 +89,11 @@ describe('X1: the group with the plan', () => {
   });
 });
 
-it('X2: a group is down while shards are to go there, and all others are served', () => {
+it('X2: a destination group is down, and all other shards are served', () => {
   const windows = [
     { at: dividedMs, dur: 1_000, group: 'north', fault: { kind: 'crashAll', everyMs: 0 } as const },
   ];
-  // West keeps 0 to 2; what of 3 to 5 is on its way when north goes down waits for it.
+  // West keeps shards 0 to 2. Any of 3 to 5 that are in flight when north fails wait for it.
   const moves = toFirst(
     dividedMs + 50,
     planOrder({ type: 'move', first: 3, last: 5, group: 'north' }),
@@ -107,7 +107,7 @@ it('X2: a group is down while shards are to go there, and all others are served'
   expect(longestWait(run, [0, 1, 2, 3, 4, 5], dividedMs, dividedMs + 900)).toBeLessThan(300);
 });
 
-it('X3: a shard goes to and fro, and clients look for it where it was', () => {
+it('X3: a shard moves back and forth, and clients have stale routes', () => {
   const groups = ['west', 'east'] as const;
   const moves = Array.from({ length: 12 }, (_, n) => ({
     at: dividedMs + 100 * n,

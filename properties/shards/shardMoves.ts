@@ -1,23 +1,23 @@
-/** Who wants which shards elsewhere, and how groups are asked: one by one, or by a plan. */
+/** Generates random shard moves, requested directly or through the plan. */
 import * as fc from 'fast-check';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import type { GroupLoadItem } from '../../sim/groups/groupsSchedule.js';
 import { moveOrder, planOrder } from './playShards.js';
 import { sumShards } from './vanishingSums.js';
 
-/** A move before it is known who has what. */
+/** A requested move, before the shards' owner is known. */
 export interface Wish {
   readonly at: number;
   readonly first: number;
   readonly count: number;
   readonly to: number;
-  /** Whoever has it is asked; or any group, which may refuse. */
+  /** The group to send the request to, which may reject it. Null means the shards' owner. */
   readonly from: number | null;
-  /** So much later somebody wants the same shards in another group, ms. */
+  /** The delay until a competing move of the same shards to another group, in ms. */
   readonly rivalMs: number | null;
 }
 
-/** At some such instant. */
+/** Generates a move request at a time drawn from `at`. */
 export function wish(at: fc.Arbitrary<number>): fc.Arbitrary<Wish> {
   return fc.record({
     at,
@@ -29,18 +29,18 @@ export function wish(at: fc.Arbitrary<number>): fc.Arbitrary<Wish> {
   });
 }
 
-/** An instant in the midst of one of the moves: which one, and how long after it was wanted, ms. */
+/** A time during a move: the index of the move request, and the delay after it in ms. */
 export interface Midst {
   readonly wish: number;
   readonly afterMs: number;
 }
 
-/** Half of the time; else null. */
+/** Generates a time during a move, or null in half of the cases. */
 export function midst(): fc.Arbitrary<Midst | null> {
   return fc.option(fc.record({ wish: fc.nat(9), afterMs: fc.nat(15) }), { freq: 2 });
 }
 
-/** A plan takes longer to begin a move. */
+/** Resolves a time during a move. Moves through the plan start later, so the delay is scaled. */
 export function midstOf(
   { wish, afterMs }: Midst,
   wishes: readonly Wish[],
@@ -49,12 +49,12 @@ export function midstOf(
   return wishes[wish % wishes.length]!.at + (isPlanned ? 5 : 1) * afterMs;
 }
 
-/** One of these groups, whatever number was drawn. */
+/** Picks a group by an index modulo the number of groups. */
 export function among(groups: readonly string[], place: number): string {
   return groups[place % groups.length]!;
 }
 
-/** Asks for each move whoever has the first of its shards, if all before have come about. */
+/** Turns requests into direct moves, assuming for each that all earlier ones have succeeded. */
 export function movesOf(wishes: readonly Wish[], groups: readonly string[]): GroupLoadItem[] {
   const owners = Array.from({ length: sumShards }, () => groups[0]!);
   return wishes
@@ -79,8 +79,8 @@ export function movesOf(wishes: readonly Wish[], groups: readonly string[]): Gro
 }
 
 /**
- * The same by a plan: others join, and by `from` some leave and join again, or shards are given to
- * a group. Groups move by themselves what is to be elsewhere.
+ * Turns requests into plan events. After all groups have joined, `from` selects a join, a leave or
+ * a reassignment. The groups then move the shards themselves.
  */
 export function plansOf(
   wishes: readonly Wish[],

@@ -1,6 +1,5 @@
 /**
- * Schedules in which shards move between groups, as arbitraries: who moves what when, what clients
- * ask for meanwhile, and what goes wrong in which group, or between them.
+ * Generates random schedules with shard moves, client load, faults and partitions between groups.
  */
 import * as fc from 'fast-check';
 import type { FaultKind } from '../../sim/faults/fault.js';
@@ -13,20 +12,20 @@ import { faultWindow, type Sketch, type SketchedKind, sketch } from '../search/f
 import { among, type Midst, midst, midstOf, movesOf, plansOf, wish } from './shardMoves.js';
 import { sumShards } from './vanishingSums.js';
 
-/** So long shards move and faults begin, virtual ms. */
+/** The duration of the phase with moves and faults, in virtual ms. */
 const forMs = 2_500;
-/** A group that is left alone has so long to go on, and then to end what it has begun. */
+/** The time that a group gets to recover after the faults, and again to finish its work. */
 const quietMs = 4_000;
-/** When all groups have a leader, mostly. */
+/** By this time the groups have usually elected leaders. */
 const readyMs = 500;
 
 const names = ['west', 'east', 'north'] as const;
 
-/** Faults that leave another leader behind, or none for a while. */
+/** Faults that cause a leader change or a period without a leader. */
 const plainKinds = [
   ...(['crash', 'kill', 'crashAll', 'pause', 'isolate', 'transfer'] as const),
 ] satisfies readonly FaultKind[];
-/** What else befalls groups here: nothing after which a server has to be put right by hand. */
+/** The other faults. None of them requires an operator to repair a server. */
 const otherKinds = [
   ...([
     'crashLoop',
@@ -45,7 +44,7 @@ export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
   return fc.record(drawn()).map(({ groups: count, isPlanned, servers, wishes, ...rest }) => {
     const { adds, kinds, windows, cutOffs, ...settings } = rest;
     const groups = names.slice(0, count);
-    /** Half of all troubles come in the midst of a move. */
+    /** Half of the faults start during a move. */
     const when = (at: number, midst: Midst | null) =>
       midst === null ? at : midstOf(midst, wishes, isPlanned);
     const moves = isPlanned ? plansOf(wishes, groups, readyMs) : movesOf(wishes, groups);
@@ -69,7 +68,7 @@ export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
   });
 }
 
-/** What a schedule is made of. */
+/** The arbitraries from which a schedule is built. */
 function drawn() {
   const window = fc.record({ sketch: sketch(forMs), group: fc.nat(2), midst: midst() });
   return {
@@ -91,7 +90,7 @@ function some(all: readonly SketchedKind[], minLength: number, maxLength: number
   return fc.subarray([...all], { minLength, maxLength });
 }
 
-/** Moves come close upon one another, as often as not. */
+/** Half of the times fall into short bursts, so that moves overlap. */
 function instant(): fc.Arbitrary<number> {
   const near = fc.tuple(fc.nat(7), fc.nat(20)).map(([k, ms]) => readyMs + 250 * k + ms);
   return fc.oneof(fc.integer({ min: readyMs, max: forMs }), near);
@@ -119,13 +118,13 @@ function cutOff() {
   return fc.record({ at: instant(), dur, group: fc.nat(2), midst: midst() });
 }
 
-/** Half of all faults befall who leads: that is who drives. */
+/** Half of the faults hit the leader, which runs the moves. */
 function windowOf(drawn: Sketch, group: string, kinds: readonly SketchedKind[]): GroupWindow {
   const server = drawn.ms % 2 === 0 ? 'leader' : drawn.server;
   return { ...faultWindow({ ...drawn, server }, kinds), group };
 }
 
-/** In the end each shard is read once more. */
+/** A final read of every shard. */
 function finalReads(): GroupLoadItem[] {
   return Array.from({ length: sumShards }, (_, shard) => ({
     at: forMs,

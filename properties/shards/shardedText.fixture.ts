@@ -1,11 +1,11 @@
-/** For tests: a text in a single shard, as groups have it between which it moves. */
+/** A state machine with one shard that holds a text, for the model checker of moves. */
 import type { Shardable } from '../../services/shards/shardable.js';
 import { sharded } from '../../services/shards/sharded.js';
 import type { MakeMachine } from './driver.fixture.js';
 
 /**
- * Clients append to it. It is given in two pieces or three, in turn: so the next attempt differs,
- * and that of the next leader, as if something had expired meanwhile.
+ * Commands append to the text. Successive attempts and leaders alternate between two and three
+ * chunks, as if data had expired in between.
  */
 function text(): Shardable<string, string, null, string> {
   let text = '';
@@ -35,6 +35,6 @@ function text(): Shardable<string, string, null, string> {
   };
 }
 
-/** Group `a` begins with it. */
+/** Group `a` initially owns the shard. */
 export const shardedText: MakeMachine = (group, execute) =>
   sharded(text(), { group, isFirst: group === 'a', neighbours: { execute } });

@@ -1,11 +1,10 @@
 /**
- * The state machine of the search for what is wrong with moving shards: a sum in each of eight.
- * Each addend is kept, and behind it a blank, which vanishes when log time has come so far, as keys
- * expire. So what a shard holds is divided into other pieces a little later.
+ * The state machine for random tests of shard moves: a sum in each of eight shards. Each addend is
+ * stored with a blank item that expires with log time, so a shard's chunks differ between attempts.
  */
 import type { Shardable, ShardPiece } from '../../services/shards/shardable.js';
 
-/** Adds to a shard; without `by` it is a query. Both answer the sum. */
+/** Adds to a shard or, without `by`, queries it. Both return the sum. */
 export interface Add {
   readonly shard: number;
   readonly by?: number;
@@ -13,9 +12,8 @@ export interface Add {
 
 export const sumShards = 8;
 
-/** Whenever log time passes a multiple of this, blanks vanish, ms. */
+/** Blanks expire whenever log time passes a multiple of this, in ms. */
 const blankMs = 128;
-/** So much is a piece. */
 const itemsPerPiece = 2;
 
 /** An addend or a blank, numbered within its shard. */
@@ -26,7 +24,7 @@ type Place = readonly [shard: number, number: number];
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 const decode = (bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes)) as unknown;
 
-/** Those behind a place, in order. */
+/** Returns the items after a cursor, in order. */
 function behind(items: readonly Item[], [shard, number]: Place): readonly Item[] {
   return items
     .filter((item) => shard < item[0] || (shard === item[0] && number < item[1]))

@@ -1,4 +1,4 @@
-/** Plays schedules of transactions over several groups, under all laws about them. */
+/** Runs schedules of cross-group transactions, checking all transaction invariants. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import { sharded } from '../../services/shards/sharded.js';
@@ -17,13 +17,13 @@ import { shardDirections } from '../shards/playShards.js';
 import { listShardOf, listShards, shardedLists, transactionOf } from './shardedLists.js';
 import { TransactionAskers, type TransactionWish } from './transactionAskers.js';
 
-/** A schedule with its seed. What is a {@link TransactionWish} in its load is asked for as one. */
+/** A schedule with its seed. Load items with `steps` are run as transactions. */
 export interface TransactionsCase {
   readonly schedule: GroupsSchedule;
   readonly seed: number;
 }
 
-/** Those of each group: enough to see that its servers agree. The ordinary search has the rest. */
+/** Per-group invariants: only that replicas agree. The single-cluster search checks the rest. */
 const lawsOfGroups: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 const stepOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionWish>)?.steps;
@@ -35,10 +35,7 @@ const directions = {
 
 type Machine = StateMachine<any, any, any, any>;
 
-/**
- * Sets up a run, which nobody has begun. Whoever wants to see what happens in groups gives each
- * machine back with eyes.
- */
+/** Sets up a run without starting it. `instrument` can wrap each state machine to observe it. */
 export function transactionsRun(
   { schedule, seed }: TransactionsCase,
   seen: (machine: Machine, server: GroupServer) => Machine = (machine) => machine,
@@ -77,13 +74,13 @@ export function transactionsRun(
   for (const { at, client, command } of wishes) {
     groups.clock.schedule(at, () => askers.ask(client, command as TransactionWish));
   }
-  /** Whether a transaction holds shards, as the newest state of some group says. */
+  /** Whether any group's newest state has a locked shard. */
   const isHeld = () =>
     [...newest.values()].some(({ machine }) => statusOf(machine).transactions !== undefined);
   return { groups, askers, isHeld };
 }
 
-/** No law: it tells of what is applied, and what happened besides. */
+/** A pseudo-invariant that only reports applied entries and contributes coverage counters. */
 function noting(
   note: (applied: AppliedInGroup) => void,
   sometimes: () => GroupsWatch['sometimes'],
@@ -100,7 +97,7 @@ function noting(
   return { name: 'Noted', sentence: '', watch: () => watch };
 }
 
-/** Plays one case to its end, or to the first broken law. */
+/** Runs one case to its end, or to the first violation. */
 export function playTransactions(one: TransactionsCase): Run {
   const { groups } = transactionsRun(one);
   groups.finish();
@@ -140,7 +137,7 @@ function statusOf(machine: Machine) {
   return status as Extract<typeof status, { readonly owned: unknown }>;
 }
 
-/** Empty while the shard is on its way. */
+/** A shard's list, or an empty one while the shard is not served. */
 function listOf(machine: Machine, shard: number): readonly ListValue[] {
   try {
     return machine.query!({ key: String(shard) }) as readonly ListValue[];
@@ -149,7 +146,7 @@ function listOf(machine: Machine, shard: number): readonly ListValue[] {
   }
 }
 
-/** Reads all lists at once. */
+/** The steps of a transaction that reads all lists. */
 export const allReads: readonly ListStep[] = Array.from({ length: listShards }, (_, key) => ({
   type: 'read',
   key: String(key),

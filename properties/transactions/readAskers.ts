@@ -1,6 +1,6 @@
 /**
- * Whoever only reads in a run of several groups: first from the state of some server of each, which
- * may be behind or about to die, as a process does that has servers of all groups.
+ * Simulated clients that run read-only transactions. Like a process that hosts a server of every
+ * group, each first reads from a local replica, which may be stale or about to crash.
  */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { parseRedirect, type ShardObjection } from '../../services/shards/shardable.js';
@@ -63,7 +63,7 @@ export class ReadAskers {
     );
   }
 
-  /** What a server has by itself; undefined while it is down. */
+  /** Reads a server's local state. Returns undefined while the server is down or paused. */
   #peek(client: number, { group, query }: Part): Look<List> | undefined {
     const { servers } = this.#options.groups.group(group);
     const { actor, isPaused = true } = servers[client % servers.length] ?? {};

@@ -1,16 +1,16 @@
 /**
- * The state machine of the search for what is wrong with transactions: a list in each of eight
- * shards, since lists tell what was done, and in which order.
+ * The state machine for random tests of transactions: a list in each of eight shards. Lists reveal
+ * which appends were applied, and in which order.
  */
 import type { Shardable } from '../../services/shards/shardable.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 
 export const listShards = 8;
 
-/** A step whose key is the number of a shard. */
+/** The shard of a step, whose key is the shard number. */
 export const listShardOf = ({ key }: Pick<ListStep, 'key'>): number => Number(key);
 
-/** Each appended value begins with the name of its transaction: `7.2` is the second of 7. */
+/** The transaction that appended a value: `7.2` is step 2 of transaction 7. */
 export const transactionOf = (value: ListValue) => String(value).split('.')[0]!;
 
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
@@ -19,7 +19,7 @@ const decode = (bytes: Uint8Array) =>
 
 type List = readonly ListValue[];
 
-/** Answers a read with the list, and an append with nothing. */
+/** A read returns the list, and an append returns null. */
 export function shardedLists(): Shardable<ListStep, List | null, { readonly key: string }, List> {
   let lists = new Map<number, List>();
   const listOf = (step: { readonly key: string }) => lists.get(listShardOf(step)) ?? [];

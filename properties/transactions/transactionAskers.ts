@@ -1,6 +1,6 @@
 /**
- * Whoever asks for transactions in a run of several groups: each drives its own, and may die on the
- * way. Notes what each has seen.
+ * Simulated clients that coordinate their own transactions and may crash midway. Records the
+ * history that they observe.
  */
 import type { ShardObjection } from '../../services/shards/shardable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
@@ -19,39 +19,39 @@ import type { ListStep, Transaction } from '../../sim/transactions/transaction.j
 import { ReadAskers } from './readAskers.js';
 import { listShardOf, transactionOf } from './shardedLists.js';
 
-/** What somebody asks for. */
+/** A transaction that a client requests. */
 export interface TransactionWish {
   readonly steps: readonly ListStep[];
-  /** It gives so many orders, and is no more; undefined: it lives. */
+  /** The client crashes after sending this many protocol commands. Undefined means never. */
   readonly diesAfter?: number | undefined;
 }
 
 type Steps = readonly ListStep[];
 type Output = NonNullable<Transaction['output']>[number];
 
-/** It gives up after so long, virtual ms. */
+/** The transaction timeout, in virtual ms. */
 const timeoutMs = 2_500;
 
 const { transactions: codec } = jsonShardCodec;
 
 export class TransactionAskers {
   readonly history: Transaction[] = [];
-  /** Those that live and have no answer yet. */
+  /** The number of pending requests of clients that do not crash. */
   waiting = 0;
-  /** Those given so far. */
+  /** The number of protocol commands sent so far. */
   orders = 0;
-  /** What happened, and how often. */
+  /** Coverage counters. */
   readonly sometimes = {
     'several transactions were carried out as one': 0,
     'several groups were read without their logs': 0,
     'and that took more than one attempt': 0,
   };
-  /** Of those who live: as soon as one is under way, others wait and go together. */
+  /** For clients that do not crash. Batches as soon as one transaction is in flight. */
   readonly #joint = new JointTransactions<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #names: readonly string[];
   readonly #signs = new Map<number, SignsOfLife<ListStep, unknown>>();
-  /** By shard, the group that had it last, as far as anybody has heard. */
+  /** The last known owner of each shard, shared by all clients. */
   readonly #owners = new Map<number, string>();
   readonly #reads: ReadAskers;
 
@@ -71,7 +71,7 @@ export class TransactionAskers {
     else this.#transact(client, wish);
   }
 
-  /** By the logs only where it meets changes each time. */
+  /** Runs a read-only transaction, falling back to a locking one if validation keeps failing. */
   #read(client: number, wish: TransactionWish): void {
     const called = this.#groups.nowMs;
     this.waiting++;
@@ -87,7 +87,7 @@ export class TransactionAskers {
     });
   }
 
-  /** One step is a command as any other, and meets what transactions hold. */
+  /** Sends a single step as an ordinary command, which may conflict with locks. */
   #askPlainly(client: number, step: ListStep): void {
     const { history } = this;
     const called = this.#groups.nowMs;
@@ -136,7 +136,7 @@ export class TransactionAskers {
     this.#joint.transact({ ...options, groups, size: steps.length }, done);
   }
 
-  /** Those who live remember who has answered. */
+  /** Returns a client's liveness probe. Clients that do not crash reuse theirs. */
   #signsFor(client: number, diesAfter: number | undefined): SignsOfLife<ListStep, unknown> {
     const clock = rightClock(this.#groups.clock);
     const known = diesAfter === undefined ? this.#signs.get(client) : undefined;
@@ -163,7 +163,7 @@ export class TransactionAskers {
     return places;
   }
 
-  /** What a dead one has sent is on its way; it hears nothing, and sends nothing else. */
+  /** A sender that crashes after `commandsMax` commands. The last one is still delivered. */
   #mortal(client: number, ordersMax = Number.POSITIVE_INFINITY): AskGroup<ListStep, unknown> {
     let orders = 0;
     return (group, order, heard) => {
@@ -180,7 +180,7 @@ export class TransactionAskers {
   }
 }
 
-/** The names of the transactions that append something. */
+/** The ids of the transactions that append in these parts. */
 function namesIn(parts: readonly TransactionPart<ListStep>[]): ReadonlySet<string> {
   const steps = parts.flatMap(({ commands }) => commands);
   return new Set(
@@ -193,7 +193,7 @@ function answerOf(outcome: Transaction['outcome'], output: unknown): Participant
   return verdict ?? { verdict: outcome === 'notDone' ? 'notDone' : 'unknown', reason: '' };
 }
 
-/** What the asker knows in the end. */
+/** Converts a transaction's outcome into the fields of its history entry. */
 function seen(
   outcome: Transacted<unknown>,
   places: ReadonlyMap<string, readonly number[]>,

@@ -1,6 +1,6 @@
 /**
- * Schedules of transactions over several groups, as arbitraries: who wants what when, who dies on
- * the way, which shards move meanwhile, and what goes wrong in which group, or between them.
+ * Generates random schedules with transactions, coordinator crashes, shard moves, faults and
+ * partitions between groups.
  */
 import * as fc from 'fast-check';
 import type { FaultKind } from '../../sim/faults/fault.js';
@@ -17,11 +17,11 @@ import { allReads } from './playTransactions.js';
 import { listShards } from './shardedLists.js';
 import type { TransactionWish } from './transactionAskers.js';
 
-/** So long transactions and faults begin, virtual ms. */
+/** The duration of the phase with transactions and faults, in virtual ms. */
 const forMs = 2_500;
-/** A group that is left alone has so long to go on, and then to end what it has begun. */
+/** The time that a group gets to recover after the faults, and again to finish its work. */
 const quietMs = 4_000;
-/** When all groups have a leader and their shards, mostly. */
+/** When the shards are distributed, and when the groups are usually ready for transactions. */
 const spreadMs = 500;
 const readyMs = 800;
 
@@ -32,7 +32,7 @@ const kinds: readonly SketchedKind[] = [
   ...(['stall', 'partition', 'deafen', 'mute', 'loss', 'delay', 'duplication', 'replay'] as const),
 ] satisfies readonly FaultKind[];
 
-/** A step before its value has a name. */
+/** A step before its appended value is chosen. */
 interface Sketched {
   readonly shard: number;
   readonly isRead: boolean;
@@ -76,7 +76,7 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
 
 const at = (groups: readonly string[], place: number) => groups[place % groups.length]!;
 
-/** Many begin at about the same time. */
+/** Half of the times fall into short bursts, so that transactions overlap. */
 function instant(): fc.Arbitrary<number> {
   const near = fc.tuple(fc.nat(6), fc.nat(12)).map(([k, ms]) => readyMs + 250 * k + ms);
   return fc.oneof(fc.integer({ min: readyMs, max: forMs }), near);
@@ -93,12 +93,12 @@ function wish() {
   };
   const alone = fc.record({
     ...common,
-    /** Many only read. */
+    /** Makes the whole transaction read-only. */
     isReader: fc.boolean(),
     diesAfter: fc.option(fc.integer({ min: 1, max: 7 }), { freq: 4 }),
     askers: fc.constant(1),
   });
-  /** Several who live, and ask for the same at the same time. */
+  /** Several clients that request the same transaction at once, and do not crash. */
   const crowd = fc.record({
     ...common,
     isReader: fc.constant(false),
@@ -108,14 +108,14 @@ function wish() {
   return fc.oneof({ weight: 9, arbitrary: alone }, { weight: 1, arbitrary: crowd });
 }
 
-/** In the end somebody looks at everything at once. */
+/** A final read of all lists in one transaction. */
 const lastRead: GroupLoadItem = {
   at: forMs + quietMs / 2,
   client: 9,
   command: { steps: allReads } satisfies TransactionWish,
 };
 
-/** Each appended value begins with the number of its transaction: of a crowd, each has its own. */
+/** Builds the load. Each appended value starts with the unique number of its transaction. */
 function named(
   wishes: readonly {
     readonly at: number;
@@ -143,7 +143,7 @@ function named(
   });
 }
 
-/** The first group has all shards; the others get theirs before anybody asks. */
+/** Moves shards from the first group to the others, before the transactions start. */
 function spread(groups: readonly string[]): GroupLoadItem[] {
   const size = Math.floor(listShards / groups.length);
   return groups.slice(1).map((to, i) => {
@@ -162,7 +162,7 @@ function move() {
   });
 }
 
-/** A group that does not have the shard refuses. */
+/** A move request, which the group rejects if it does not own the shard. */
 function movedBy(
   { at: ms, shard, from, to }: Record<'at' | 'shard' | 'from' | 'to', number>,
   groups: readonly string[],
@@ -175,7 +175,7 @@ function cutOff(): fc.Arbitrary<Omit<CutOff, 'group'> & { readonly group: number
   return fc.record({ at: instant(), dur: fc.integer({ min: 1, max: 800 }), group: fc.nat(2) });
 }
 
-/** Half of all faults befall who leads: that is who ends what nobody else does. */
+/** Half of the faults hit the leader, which runs the recovery coordinator. */
 function windowOf(
   { sketch: drawn, group }: { readonly sketch: Sketch; readonly group: number },
   groups: readonly string[],

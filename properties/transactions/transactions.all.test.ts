@@ -1,4 +1,4 @@
-/** The laws of transactions over several groups, in random runs. */
+/** Checks the invariants of cross-group transactions in random runs, and recovery time. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
@@ -8,7 +8,7 @@ import { triesAll } from '../support/extent.js';
 import { allReads, playTransactions, transactionsRun } from './playTransactions.js';
 import { transactionSchedules } from './transactionSchedules.js';
 
-/** What random runs must have met, or the laws were not tried. */
+/** The situations that the random runs must cover. */
 const required = [
   'a shard was held by a transaction',
   'a transaction was done in several groups',
@@ -19,7 +19,7 @@ const required = [
   'and that took more than one attempt',
 ];
 
-it('they hold in random runs, and are tried', () => {
+it('the invariants hold in random runs, which exercise them', () => {
   const sometimes: Record<string, number> = {};
   const holds = fc.property(transactionSchedules(), fc.nat(2 ** 30), (schedule, seed) => {
     const run = playTransactions({ schedule, seed });
@@ -32,7 +32,7 @@ it('they hold in random runs, and are tried', () => {
   expect(required.filter((what) => !sometimes[what])).toEqual([]);
 });
 
-describe('what somebody leaves who drives and dies', () => {
+describe('a transaction whose coordinator crashes', () => {
   const groups = ['east', 'north', 'west'];
   const steps = ['0', '3', '6'].map((key) => ({ type: 'append', key, value: '1.0' }) as const);
   const spread = [
@@ -40,31 +40,34 @@ describe('what somebody leaves who drives and dies', () => {
     { first: 6, last: 7, to: 'west' },
   ].map((move) => ({ at: 500, client: 8, group: 'east', command: moveOrder(move) }));
 
-  /** So many orders, the first two of which ask for signs of life. */
-  it.each([3, 4, 5, 6])('after %i orders is ended by the next leader in time', (diesAfter) => {
-    const diesMs = 1_000;
-    const wish = { at: diesMs, client: 1, command: { steps, diesAfter } };
-    // Somebody finds out before who has what.
-    const first = { at: 700, client: 2, command: { steps: allReads } };
-    const schedule = { ...benignGroups(groups, 3, 3_000), load: [...spread, first, wish] };
-    const run = transactionsRun({ schedule, seed: diesAfter });
-    run.groups.runUntil(diesMs - 1);
-    const ordersBefore = run.askers.orders;
-    /** Lets things happen until it is so; the run may not be over before. */
-    const until = (isSo: () => boolean) => {
-      while (!isSo()) {
-        expect(run.groups.step() && run.groups.nowMs < 6_000).toBe(true);
-      }
-    };
-    until(() => run.isHeld() && run.askers.orders - ordersBefore === diesAfter);
-    const begunMs = run.groups.nowMs;
-    run.groups.group('east').inject({
-      at: begunMs,
-      dur: 2_000,
-      fault: { kind: 'crash', server: 'leader' },
-    });
-    until(() => !run.isHeld());
-    const tookMs = run.groups.nowMs - begunMs;
-    expect(tookMs).toBeLessThan(2 * defaultSettings.electionTimeoutMaxMs);
-  });
+  /** The number of commands before the crash. The first two are liveness probes. */
+  it.each([3, 4, 5, 6])(
+    'after %i commands is recovered in time by the next leader',
+    (diesAfter) => {
+      const diesMs = 1_000;
+      const wish = { at: diesMs, client: 1, command: { steps, diesAfter } };
+      // An earlier read fills the routing table.
+      const first = { at: 700, client: 2, command: { steps: allReads } };
+      const schedule = { ...benignGroups(groups, 3, 3_000), load: [...spread, first, wish] };
+      const run = transactionsRun({ schedule, seed: diesAfter });
+      run.groups.runUntil(diesMs - 1);
+      const ordersBefore = run.askers.orders;
+      /** Steps the simulation until the condition holds, and fails if the run ends first. */
+      const until = (isSo: () => boolean) => {
+        while (!isSo()) {
+          expect(run.groups.step() && run.groups.nowMs < 6_000).toBe(true);
+        }
+      };
+      until(() => run.isHeld() && run.askers.orders - ordersBefore === diesAfter);
+      const begunMs = run.groups.nowMs;
+      run.groups.group('east').inject({
+        at: begunMs,
+        dur: 2_000,
+        fault: { kind: 'crash', server: 'leader' },
+      });
+      until(() => !run.isHeld());
+      const tookMs = run.groups.nowMs - begunMs;
+      expect(tookMs).toBeLessThan(2 * defaultSettings.electionTimeoutMaxMs);
+    },
+  );
 });

@@ -1,6 +1,6 @@
 /**
- * Somebody who asks one group after another: a client of the run, or a server that has work for
- * another group. It holds a session with each, by the client that ships.
+ * A client of several groups: a simulated user, or a server that sends commands to another group.
+ * It keeps one session per group, using the production session client.
  */
 import { type Codec, jsonCodec } from '../../actors/applying/stateMachine.js';
 import { SessionClient, type TakeOutcome } from '../../actors/client/sessionClient.js';
@@ -10,17 +10,17 @@ import { simulatedClients } from '../clients/sessionClients.js';
 import type { Simulation } from '../simulation.js';
 
 export interface GroupClientOptions {
-  /** Its number, which nobody else has: chance is keyed by it. */
+  /** A unique client number, which also keys its random draws. */
   readonly client: number;
   readonly groups: ReadonlyMap<string, Simulation<any, any>>;
   readonly clock: Clock;
-  /** That of the groups (JSON). */
+  /** The groups' codec. Default: JSON. */
   readonly codec?: Codec | undefined;
-  /** Beside which server of each group it stands, as {@link ClientPort} has it. */
+  /** The server in each group whose network location the client shares; see {@link ClientPort}. */
   readonly beside?: number | undefined;
-  /** After so long without an outcome a call is given up, ms. */
+  /** The request timeout, in ms. */
   readonly timeoutMs: number;
-  /** Whether nothing passes between it and a group now. */
+  /** Whether the client is currently partitioned from a group. */
   readonly isCutOff?: ((group: string) => boolean) | undefined;
 }
 
@@ -33,8 +33,8 @@ export class GroupClient {
   }
 
   /**
-   * Asks a group, once; what its state machine refuses is an outcome as any other. Answers how to
-   * give it up.
+   * Sends one request to a group. An error from its state machine is a normal outcome. Returns a
+   * function that aborts the request.
    */
   ask(group: string, kind: 'command' | 'query', what: unknown, done: TakeOutcome): () => void {
     const session = this.#sessions.get(group) ?? this.#sessionWith(group);
@@ -54,7 +54,7 @@ export class GroupClient {
     const port = new ClientPort({ client, servers, beside, clock: time, network, ...quiet });
     return new SessionClient({
       port: {
-        // What is cut off hears nothing, and asks again.
+        // A partitioned client gets no response, and retries.
         request: (call, done) => {
           if (!isCutOff(group)) port.request(call, (answer) => isCutOff(group) || done(answer));
         },

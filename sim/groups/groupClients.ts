@@ -1,6 +1,6 @@
 /**
- * The clients of a run of several groups. Each goes where it is told to, and remembers for every
- * part of the whole which group had it: what it knows is as old as its last request.
+ * The clients of a multi-group simulation. Each follows redirects and caches the owner of every
+ * partition, so its routing information can be stale.
  */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
@@ -11,29 +11,29 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import { GroupClient } from './groupClient.js';
 import type { GroupLoadItem } from './groupsSchedule.js';
 
-/** How clients read what is sharded. */
+/** Routing rules: how clients find the group that serves a request. */
 export interface Directions {
-  /** The part of the whole that a command or a query is about: one group has it. */
+  /** The partition that a command or query accesses. Each partition belongs to one group. */
   partOf(what: unknown): number | string;
   /**
-   * Of an outcome that says that nothing was done here: the group to ask instead, or an empty text
-   * to ask the same one again. Undefined for every other outcome.
+   * Interprets a redirect. Returns the group to try next, an empty string to retry the same group,
+   * or undefined if the outcome is not a redirect.
    */
   whereInstead(outcome: CallOutcome): string | undefined;
 }
 
-/** Whoever is told to come back does so after so long, virtual ms. */
+/** The delay before retrying the same group, in virtual ms. */
 const comeBackMs = 5;
-/** After so long without an outcome a request is given up, virtual ms. */
+/** The timeout of one request, in virtual ms. */
 const timeoutMs = 1_500;
-/** Whoever is sent to and fro for so long gives up, virtual ms. */
+/** A client stops following redirects after this time, in virtual ms. */
 const giveUpMs = 3_000;
 
 export interface GroupClientsOptions {
   readonly clock: VirtualClock;
   readonly groups: ReadonlyMap<string, Simulation<any, any>>;
   readonly directions: Directions;
-  /** Whom everybody asks who knows nothing. */
+  /** The group that a client tries when it knows no owner. */
   readonly first: string;
 }
 
@@ -44,7 +44,7 @@ interface OneClient {
 
 export class GroupClients<C, R> {
   readonly history: Operation<C, R>[] = [];
-  /** Requests that were sent elsewhere, or told to come back. */
+  /** The number of redirects and retries so far. */
   redirected = 0;
   readonly #options: GroupClientsOptions;
   readonly #clients = new Map<number, OneClient>();
@@ -53,10 +53,7 @@ export class GroupClients<C, R> {
     this.#options = options;
   }
 
-  /**
-   * A client asks for something; `done` is called when it knows what became of it, as the client
-   * that ships says it, too.
-   */
+  /** Issues a request. Calls `done` with the recorded operation and the client's raw outcome. */
   request(
     { client: number, command, query, group, abortAfterMs }: Omit<GroupLoadItem<C>, 'at'>,
     done: (operation: Operation<C, R>, outcome: CallOutcome) => void = () => {},
@@ -86,7 +83,7 @@ export class GroupClients<C, R> {
     if (abortAfterMs !== undefined) clock.schedule(abortAfterMs, () => abort());
   }
 
-  /** What was asked and has no outcome yet. */
+  /** The operations that have no outcome yet. */
   get unsettled(): readonly Operation<C, R>[] {
     return this.history.filter(({ returned }) => returned === undefined);
   }

@@ -1,9 +1,9 @@
-/** Laws about several groups: what none of them can break alone. */
+/** Invariants that span several groups. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Law } from '../law.js';
 import type { Operation } from '../run.js';
 
-/** A server that has just applied an entry, with its state machine as it is then. */
+/** The state machine of a server, just after it has applied an entry. */
 export interface AppliedInGroup {
   readonly group: string;
   readonly index: number;
@@ -11,22 +11,22 @@ export interface AppliedInGroup {
 }
 
 /**
- * Such a law at work. Each answer is undefined, or how it is broken, in a few words. What looks at
- * histories alone is a law of one cluster and of several.
+ * Checks one invariant during a run. Each hook returns a short description of a violation, or
+ * undefined. A checker that only inspects histories also works for a single cluster.
  */
 export interface GroupsWatch {
   appliedIn?(applied: AppliedInGroup): string | undefined;
-  /** Whether something is under way that has to end: groups that are left alone get time for it. */
+  /** Whether work is pending that must finish. The fault-free final phase waits for it. */
   isWaiting?(): boolean;
-  /** Faults are over, no group lacks a majority, and all had time for what was to end. */
+  /** Liveness check: faults have ended, every group has a quorum, and pending work has had time. */
   allLeftAlone?(): string | undefined;
-  /** The run is over, and no law was broken so far: all that clients asked for. */
+  /** Called at the end of a run without violations, with the history of all client operations. */
   ended?(history: readonly Operation[]): string | undefined;
-  /** How often those things happened without which the law was not tried. */
+  /** Coverage counters for the situations that exercise the invariant. */
   readonly sometimes: Readonly<Record<string, number>>;
 }
 
 export interface GroupsLaw extends Pick<Law, 'name' | 'sentence'> {
-  /** Begins to watch a run. */
+  /** Creates the checker for one run. */
   watch(): GroupsWatch;
 }

@@ -1,4 +1,4 @@
-/** What happens in a run of several groups, as data. */
+/** The schedule of a multi-group simulation, as plain data. */
 import type { FaultWindow } from '../faults/fault.js';
 import { benign, type LoadItem, type Schedule } from '../schedule.js';
 
@@ -7,31 +7,28 @@ export interface GroupWindow extends FaultWindow {
   readonly group: string;
 }
 
-/** For so long nothing passes between a group and the others, either way; clients reach it. */
+/** Partitions a group from all other groups for `dur` ms. Clients can still reach it. */
 export interface CutOff {
   readonly at: number;
   readonly dur: number;
   readonly group: string;
 }
 
-/**
- * One request of a client. It goes where it is told to, until it is there, and remembers that; with
- * a `group` it asks that one, whatever comes of it.
- */
+/** A client request, which follows redirects. If `group` is set, it goes to that group only. */
 export interface GroupLoadItem<C = unknown> extends LoadItem<C> {
   readonly group?: string;
 }
 
-/** As that of one cluster; each of the groups is as it says. */
+/** A single-cluster schedule, extended to several groups. Its settings apply to every group. */
 export interface GroupsSchedule<C = unknown> extends Schedule<C> {
-  /** Their names. The first has everything in the beginning. */
+  /** The group names. The first group initially owns all shards. */
   readonly groups: readonly string[];
   readonly windows: readonly GroupWindow[];
   readonly load: readonly GroupLoadItem<C>[];
   readonly cutOffs?: readonly CutOff[];
 }
 
-/** A quiet run of groups with so many servers each. */
+/** A schedule without faults or load. */
 export function benignGroups(
   groups: readonly string[],
   servers: number,

@@ -1,7 +1,6 @@
 /**
- * A promise that is heard of at once: no turn of the event loop lies between an answer and what
- * comes of it. So virtual time alone decides what happens when, and a run need not wait for
- * anything.
+ * A promise that runs its callbacks synchronously instead of in a microtask. Virtual time alone
+ * then determines the order of events, and a simulation never has to await anything.
  */
 
 type Outcome<T> = { readonly value: T } | { readonly reason: unknown };
@@ -11,7 +10,7 @@ export class PromptPromise<T> implements Promise<T> {
   #outcome: Outcome<T> | undefined;
   readonly #waiting: ((outcome: Outcome<T>) => void)[] = [];
 
-  /** Calls `begin` at once, with what it may call later, once. */
+  /** Calls `executor` immediately, like the `Promise` constructor. */
   constructor(begin: (resolve: (value: T) => void, reject: (reason: unknown) => void) => void) {
     begin(
       (value) => this.#settle({ value }),

@@ -1,4 +1,4 @@
-/** Tests of several groups in one time, with a state machine that has work for another group. */
+/** Tests the multi-group simulation with a state machine that sends commands to another group. */
 import { describe, expect, it } from 'vitest';
 import type { Office } from '../../actors/applying/office.js';
 import { jsonCodec, type StateMachine } from '../../actors/applying/stateMachine.js';
@@ -6,7 +6,7 @@ import type { Directions } from './groupClients.js';
 import { benignGroups, type GroupsSchedule } from './groupsSchedule.js';
 import { type GroupServer, SimulatedGroups, simulateGroups } from './simulatedGroups.js';
 
-/** So often the leader of west adds one to east. Once it knows that it has, it adds one to west. */
+/** The interval at which west's leader increments east and, once that succeeds, west. */
 const everyMs = 20;
 
 function sums({ group, execute }: GroupServer): StateMachine<number, number, unknown, number> {
@@ -34,7 +34,7 @@ function groupsOf(schedule: GroupsSchedule, seed = 1): SimulatedGroups {
   return new SimulatedGroups({ schedule, seed, stateMachine: sums, directions });
 }
 
-/** What a client is answered by a group. */
+/** Queries a group's sum as a client. */
 function sumOf(groups: SimulatedGroups, group: string): number {
   let sum: unknown;
   groups.request({ client: 1, group }, ({ output }) => {
@@ -44,8 +44,8 @@ function sumOf(groups: SimulatedGroups, group: string): number {
   return sum as number;
 }
 
-describe('groups in one virtual time', () => {
-  it('make the same run for the same schedule and seed, and others for others', () => {
+describe('groups on one virtual clock', () => {
+  it('produce a run that is determined by the schedule and the seed', () => {
     const fault = { kind: 'crash', server: 'leader' } as const;
     const windows = [{ at: 900, dur: 300, group: 'east', fault }];
     const digestOf = (seed: number, schedule: GroupsSchedule) =>
@@ -57,7 +57,7 @@ describe('groups in one virtual time', () => {
     );
   });
 
-  it('reach each other, whoever leads', () => {
+  it('reach each other across leader changes', () => {
     const groups = groupsOf(quiet);
     groups.runUntil(1_000);
     for (const group of ['west', 'east']) {
@@ -71,7 +71,7 @@ describe('groups in one virtual time', () => {
     expect(sumOf(groups, 'east')).toBeGreaterThanOrEqual(west);
   });
 
-  it('do not, while one is cut off; clients reach it', () => {
+  it('cannot reach a partitioned group, which clients still can', () => {
     const groups = groupsOf(quiet);
     groups.runUntil(1_000);
     const heal = groups.cutOff('east');
@@ -83,7 +83,7 @@ describe('groups in one virtual time', () => {
     expect(sumOf(groups, 'east')).toBeGreaterThan(before + 5);
   });
 
-  it('hear nothing for a process that is gone', () => {
+  it('send nothing for a process that has crashed', () => {
     const groups = groupsOf({ ...quiet, servers: 1 });
     groups.runUntil(1_000);
     const heal = groups.group('west').begin({ kind: 'crash', server: 0 });
@@ -101,14 +101,14 @@ describe('groups in one virtual time', () => {
 });
 
 describe('a client', () => {
-  /** East has everything, and west says so; at first east is not ready. */
+  /** West redirects to east, and east at first asks the client to retry. */
   const elsewhere = ({ group }: GroupServer): StateMachine<number, string, unknown, string> => ({
     apply: (_, { index }) => (group === 'west' ? 'east' : index < 5 ? 'again' : 'done'),
     snapshot: () => [],
     restore: () => {},
   });
 
-  it('goes where it is told to, comes back, and remembers', () => {
+  it('follows redirects, retries, and caches the owner', () => {
     const groups = new SimulatedGroups<number, string>({
       schedule: benignGroups(['west', 'east'], 3, 3_000),
       stateMachine: elsewhere,

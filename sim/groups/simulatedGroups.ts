@@ -1,7 +1,7 @@
 /**
- * Several clusters in one virtual time: groups, each with servers, disks, a network and faults of
- * its own, and ways from one to another. One schedule and one seed make one run, as with a single
- * cluster. What is sharded, and how, is not known here: whoever makes the state machines says so.
+ * Simulates several Raft groups on one virtual clock. Each has its own servers, disks, network and
+ * faults, and links to the other groups. A schedule and a seed determine the run. The simulation
+ * knows nothing about sharding: the caller's state machines implement that.
  */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -19,34 +19,34 @@ import type { GroupsSchedule } from './groupsSchedule.js';
 import type { PromptPromise } from './promptPromise.js';
 import { Ways } from './ways.js';
 
-/** A server for which a state machine is made. */
+/** The server for which a state machine is created. */
 export interface GroupServer {
   readonly group: string;
   readonly id: ServerId;
   /**
-   * Has another group apply a command, once, and answers with its result; rejects where that is not
-   * known. It ends with the process.
+   * Executes a command once in another group. Rejects if the outcome is unknown. The request is
+   * abandoned when this server's process ends.
    */
   readonly execute: (group: string, command: unknown) => PromptPromise<unknown>;
 }
 
 export interface SimulatedGroupsOptions<C> {
   readonly schedule: GroupsSchedule<C>;
-  /** 0 */
+  /** Default: 0. */
   readonly seed?: number | undefined;
   readonly stateMachine: (server: GroupServer) => StateMachine<any, any, any, any>;
   readonly directions: Directions;
-  /** Those that hold in each group, */
+  /** The invariants to check within each group. */
   readonly laws?: readonly Law[] | undefined;
-  /** and those that hold between them. */
+  /** The invariants to check across groups. */
   readonly groupsLaws?: readonly GroupsLaw[] | undefined;
-  /** Another machine in place of the servers': a mutant. */
+  /** Replaces the Raft server statechart, for mutation tests. */
   readonly machine?: typeof serverMachine | undefined;
 }
 
-/** So often it is looked whether clients have their answers, virtual ms. */
+/** The poll interval for pending work at the end of a run, in virtual ms. */
 const lookMs = 20;
-/** No client waits longer than this, virtual ms. */
+/** The minimum time that pending work gets to finish at the end of a run, in virtual ms. */
 const patienceMs = 6_000;
 
 export class SimulatedGroups<C = any, R = any> {
@@ -57,7 +57,7 @@ export class SimulatedGroups<C = any, R = any> {
   readonly #clients: GroupClients<C, R>;
   readonly #watches: readonly { readonly law: GroupsLaw; readonly watch: GroupsWatch }[];
   readonly #violations: Violation[] = [];
-  /** Groups that went on when they were left alone. */
+  /** The groups that made progress once the faults had ended. */
   readonly #fit = new Set<string>();
 
   constructor(options: SimulatedGroupsOptions<C>) {
@@ -79,19 +79,21 @@ export class SimulatedGroups<C = any, R = any> {
     return this.#clock.nowMs;
   }
 
-  /** For what goes on beside the groups. */
+  /** The shared clock, for scheduling activity outside the groups. */
   get clock(): VirtualClock {
     return this.#clock;
   }
 
-  /** A group by its name: its servers, and what befalls them. Time is moved here alone. */
+  /**
+   * Returns a group's simulation, to inspect it or inject faults. Do not advance time through it.
+   */
   group(name: string): Simulation<C, R> {
     const group = this.#groups.get(name);
     if (group === undefined) throw new RangeError(`${name}: there is no such group`);
     return group;
   }
 
-  /** The first law that is broken: the run is over then. */
+  /** The first invariant violation, which ends the run. */
   get violation(): Violation | undefined {
     if (this.#violations.length > 0) return this.#violations[0];
     for (const [name, group] of this.#groups) {
@@ -102,22 +104,22 @@ export class SimulatedGroups<C = any, R = any> {
     return undefined;
   }
 
-  /** A client asks for something now; `done` is called when it knows what became of it. */
+  /** Issues a client request now, and calls `done` with its outcome. */
   request(...asked: Parameters<GroupClients<C, R>['request']>): void {
     this.#clients.request(...asked);
   }
 
-  /** From now on nothing passes between this group and the others; answers what ends that. */
+  /** Partitions a group from all other groups. Returns the function that heals the partition. */
   cutOff(group: string): Heal {
     return this.#ways.cutOff(group);
   }
 
-  /** Lets one thing happen. Answers whether there was one, and no law was broken by it. */
+  /** Runs one event. Returns false if there was none or an invariant is violated. */
   step(): boolean {
     return this.violation === undefined && this.#clock.step() && this.violation === undefined;
   }
 
-  /** Runs up to this virtual time, or to the first broken law. */
+  /** Runs until the given virtual time, or the first violation. */
   runUntil(ms: number): void {
     for (let at = this.#clock.nextMs; at !== undefined && at <= ms; at = this.#clock.nextMs) {
       if (!this.step()) return;
@@ -125,7 +127,7 @@ export class SimulatedGroups<C = any, R = any> {
     if (this.violation === undefined) this.#clock.runUntil(ms);
   }
 
-  /** Goes on to the end of the schedule, or to the first broken law. */
+  /** Runs until the end of the schedule, or the first violation. */
   finish(): void {
     const { forMs, quietMs = 0 } = this.#options.schedule;
     this.runUntil(forMs);
@@ -134,7 +136,7 @@ export class SimulatedGroups<C = any, R = any> {
     this.#ask((watch) => watch.ended?.(this.#clients.history));
   }
 
-  /** The run so far: all groups together. */
+  /** The combined result of all groups so far. */
   result(): Run {
     const runs = [...this.#groups.values()].map((group) => group.result());
     const digest = new Digest();
@@ -175,7 +177,7 @@ export class SimulatedGroups<C = any, R = any> {
     );
   }
 
-  /** No fault begins any more; what is under way has so long to end, and clients as well. */
+  /** Stops injecting faults, lets pending work and clients finish, and checks liveness. */
   #leaveAlone(quietMs: number): void {
     for (const group of this.#groups.values()) {
       if (this.violation === undefined) group.leaveAlone(quietMs);
@@ -199,14 +201,14 @@ export class SimulatedGroups<C = any, R = any> {
   }
 }
 
-/** Plays a schedule to its end, or to the first broken law. */
+/** Runs a schedule to its end, or to the first violation. */
 export function simulateGroups<C>(options: SimulatedGroupsOptions<C>): Run {
   const groups = new SimulatedGroups(options);
   groups.finish();
   return groups.result();
 }
 
-/** What a law about all groups sees of one. */
+/** Adapts a cross-group checker to observe the entries applied in one group. */
 function within(
   { name, sentence }: GroupsLaw,
   watch: GroupsWatch,
@@ -224,7 +226,7 @@ function within(
   };
 }
 
-/** No law: it notes that a group had a majority when it was left alone, and went on. */
+/** A pseudo-invariant that only records whether a group made progress after the faults ended. */
 function fitnessOf(note: () => void): Law {
   const leftAlone = (tookMs: number | undefined) => {
     if (tookMs !== undefined) note();

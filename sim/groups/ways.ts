@@ -1,4 +1,4 @@
-/** The ways from the servers of each group to the other groups, and what is in their way. */
+/** The simulated links from each group's servers to the other groups, and their partitions. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -10,12 +10,12 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import { GroupClient, type GroupClientOptions } from './groupClient.js';
 import { PromptPromise } from './promptPromise.js';
 
-/** Processes are clients of other groups under numbers from here on; each machine has so many. */
+/** Server processes use client numbers from here on, in one block of this size per incarnation. */
 const numbersFrom = 1_024;
 
 /**
- * Whoever asks another group gives up sooner than in earnest, virtual ms: a group that is down for
- * a moment is silent then.
+ * The timeout for requests between groups, in virtual ms. It is shorter than in production, so that
+ * brief outages cause timeouts.
  */
 const timeoutMs = 250;
 
@@ -24,7 +24,7 @@ export class Ways {
   readonly #groups: ReadonlyMap<string, Simulation<any, any>>;
   readonly #how: Pick<GroupClientOptions, 'codec' | 'beside'>;
   readonly #cutOffs = new Set<{ readonly group: string }>();
-  /** How many processes each machine has had. */
+  /** The number of processes that each server has started. */
   readonly #processes = new Map<string, number>();
 
   constructor(
@@ -37,14 +37,14 @@ export class Ways {
     this.#how = how;
   }
 
-  /** From now on nothing passes between this group and the others. */
+  /** Partitions a group from all other groups, until the returned function is called. */
   cutOff(group: string): Heal {
     return lasting(this.#cutOffs, { group }, () => {});
   }
 
   /**
-   * The ways of the process that is about to start on this machine: what it hears it hears when it
-   * runs, and when it is gone nothing more is asked for it.
+   * Returns the `execute` function for the process that is about to start on a server. It handles
+   * responses only while the process runs, and stops retrying when the process ends.
    */
   from(group: string, id: ServerId): (to: string, command: unknown) => PromptPromise<unknown> {
     const machine = `${group} ${id}`;
@@ -62,7 +62,7 @@ export class Ways {
     const host = groups.get(from)!.servers.find((server) => server.id === id)!;
     const place = [...groups.keys()].indexOf(from) * 8 + host.number;
     const { actor } = host;
-    /** Lets it hear of something, if it is still there. */
+    /** Runs a callback when the process is not paused, unless it has ended. */
     const hear = (run: () => void) => {
       if (host.actor === actor) host.whenRunning(() => host.actor === actor && run());
     };

@@ -1,48 +1,47 @@
 /**
- * What can be wrong with a history of transactions, by the names of the literature (Adya; the first
- * ones are of single reads, the others are cycles of transactions that had to come before one
- * another).
+ * The anomalies of a transaction history, named after Adya. The first four concern single reads.
+ * The others are cycles in the dependency graph.
  */
 export type AnomalyName =
   /** A transaction contradicts itself. */
   | 'internal inconsistency'
-  /** Somebody saw what was taken back (G1a). */
+  /** A transaction read a value from an aborted one (G1a). */
   | 'aborted read'
-  /** Somebody saw half of a transaction (G1b). */
+  /** A transaction read only some of another's appends to one key (G1b). */
   | 'intermediate read'
-  /** Two have seen a list in different orders, or with a value that nobody appended. */
+  /** Two reads of a list disagree on its order, or one contains a value that was never appended. */
   | 'incompatible order'
   /** Appends of two transactions are interleaved (G0). */
   | 'dirty write'
-  /** Each has seen what the other wrote (G1c). */
+  /** Transactions read each other's writes (G1c). */
   | 'circular information flow'
-  /** Two read the same, and each wrote as if the other had not. */
+  /** Two transactions read the same version of a key, and both wrote to it. */
   | 'lost update'
-  /** One saw a part of another, and not the rest (G-single). */
+  /** A transaction saw some of another's writes but not the rest (G-single). */
   | 'read skew'
-  /** Each read what the other then changed (G2). */
+  /** Each of two transactions read a key that the other then changed (G2). */
   | 'write skew'
-  /** Two saw changes of others in opposite orders. */
+  /** Two transactions saw independent writes in opposite orders. */
   | 'long fork'
-  /** Any other cycle in which something was read that others then changed (G2). */
+  /** Any other cycle with anti-dependencies (G2). */
   | 'anti-dependency cycle'
-  /** Serializable, but not in real time: something that had ended was not seen. */
+  /** Serializable, but a transaction missed the write of one that had already completed. */
   | 'stale read'
-  /** Serializable, but not in the order in which things happened. */
+  /** Serializable, but only in an order that contradicts real time. */
   | 'order against time';
 
-/** Why one transaction comes before another. */
+/** The kind of dependency by which one transaction precedes another. */
 export type Why =
-  /** The other appended behind it (ww), */
+  /** Write dependency (ww): the other transaction appended after this one. */
   | 'written over'
-  /** has seen what it appended (wr), */
+  /** Read dependency (wr): the other transaction read this one's append. */
   | 'read'
-  /** has appended what it did not see (rw), */
+  /** Anti-dependency (rw): the other transaction appended a value that this one did not see. */
   | 'not seen'
-  /** or began after it had ended. */
+  /** Real-time order: the other transaction began after this one ended. */
   | 'time';
 
-/** A transaction by its place in the history, why it comes before the next, and by which key. */
+/** One edge of a cycle: a transaction's history index, and its dependency to the next one. */
 export interface WitnessStep {
   readonly transaction: number;
   readonly why: Why;
@@ -54,8 +53,8 @@ export type TransactionVerdict =
   | {
       readonly verdict: 'violated';
       readonly anomaly: AnomalyName;
-      /** One line for people. */
+      /** A one-line description. */
       readonly explanation: string;
-      /** A cycle, as short as there is one: the last comes before the first. */
+      /** A shortest cycle. The last transaction precedes the first. */
       readonly witness: readonly WitnessStep[];
     };

@@ -1,4 +1,4 @@
-/** Tests of the checker of transactions: what it accepts, and each anomaly by its name. */
+/** Tests that the transaction checker accepts valid histories and names each anomaly. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AnomalyName } from './anomaly.js';
@@ -6,8 +6,8 @@ import { checkTransactions } from './checkTransactions.js';
 import type { ListStep, ListValue, Transaction } from './transaction.js';
 
 /**
- * Transactions one after another in time, or all at once: `x+1` appends 1 to x, `y=1,2` reads 1 and
- * 2 there. One that ends in `!` was taken back.
+ * Builds a history of concurrent or sequential transactions. `x+1` appends 1 to x, `y=1,2` reads
+ * [1, 2] from y, and a trailing `!` marks an aborted transaction.
  */
 function history(isAtOnce: boolean, ...texts: readonly string[]): Transaction[] {
   return texts.map((text, client) => {
@@ -45,12 +45,12 @@ const anomalies: readonly [AnomalyName, readonly string[]][] = [
 ];
 
 describe('transactions', () => {
-  it.each(anomalies)('are found out at %s: %j', (anomaly, texts) => {
+  it.each(anomalies)('are reported as %s: %j', (anomaly, texts) => {
     const verdict = checkTransactions(history(true, ...texts));
     expect(verdict).toMatchObject({ verdict: 'violated', anomaly });
   });
 
-  it('have to be seen by whoever begins later', () => {
+  it('must be visible to transactions that begin later', () => {
     const texts = ['x+1', 'x=', 'x=1'];
     expect(checkTransactions(history(true, ...texts)).verdict).toBe('strictlySerializable');
     expect(checkTransactions(history(false, ...texts))).toMatchObject({
@@ -66,14 +66,14 @@ describe('transactions', () => {
     });
   });
 
-  it('may overlap, and end as unknown, without being seen', () => {
+  it('may stay invisible if their outcome is unknown', () => {
     const [first, ...rest] = history(false, 'x+1', 'x=', 'y+1 x= y=1');
     const open = { ...first!, outcome: 'unknown' as const };
     expect(checkTransactions([open, ...rest]).verdict).toBe('strictlySerializable');
     expect(checkTransactions([]).verdict).toBe('strictlySerializable');
   });
 
-  it('that happen one after another hold, however their clients overlap', () => {
+  it('that ran serially are accepted, however their calls overlap', () => {
     const step = fc.record({ isRead: fc.boolean(), key: fc.constantFrom('x', 'y', 'z') });
     const one = fc.record({
       steps: fc.array(step, { minLength: 1, maxLength: 4 }),
@@ -86,7 +86,7 @@ describe('transactions', () => {
     fc.assert(holds, { seed: 1, numRuns: 200 });
   });
 
-  it('of a store that forgets one append are found out, if anybody looks', () => {
+  it('are rejected if a read misses completed appends', () => {
     const all = Array.from({ length: 2_000 }, (_, i) => ({
       steps: [{ isRead: i % 2 === 0, key: 'xyz'[i % 3]! }],
       early: i % 30,
@@ -110,7 +110,7 @@ interface Planned {
   readonly late: number;
 }
 
-/** What a right store answers that takes them in this order, one every 10 ms. */
+/** The history of a correct store that runs the transactions in order, one every 10 ms. */
 function serial(planned: readonly Planned[]): Transaction[] {
   const lists = new Map<string, ListValue[]>();
   let value = 0;

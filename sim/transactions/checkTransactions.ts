@@ -1,10 +1,10 @@
 /**
- * Whether transactions over lists are strictly serializable: as if each had happened at once, at
- * some moment between its beginning and its end. If not, the anomaly has a name, and a witness: a
- * few transactions each of which had to come before the next, and the last before the first.
+ * Checks list-append histories for strict serializability: each transaction must appear to take
+ * effect atomically, between its start and its end. A violation is reported as a named anomaly,
+ * with a dependency cycle as its witness.
  *
- * The time that it takes grows with the number of transactions, and not with the ways in which they
- * could be ordered: the lists themselves tell the order of what was appended.
+ * The lists reveal the order of the appends, so the checker builds a dependency graph and does not
+ * have to search over possible orders.
  */
 import type { AnomalyName, TransactionVerdict, Why, WitnessStep } from './anomaly.js';
 import { components, type Link, shortestCycle } from './cycles.js';
@@ -14,7 +14,7 @@ import { versionsOf } from './versions.js';
 
 const { 'written over': ww, read: wr, 'not seen': rw, time } = edgeKind;
 
-/** From the worst to the mildest: how a cycle begins, how it goes on, and what it is then. */
+/** Cycle classes, most severe first: the edge kinds allowed for the first and the other edges. */
 const classes: readonly {
   readonly first: number;
   readonly rest: number;
@@ -28,6 +28,7 @@ const classes: readonly {
   { first: rw, rest: ww | wr | rw | time, nameOf: () => 'stale read' },
 ];
 
+/** Checks a history of list-append transactions for strict serializability. */
 export function checkTransactions(history: readonly Transaction[]): TransactionVerdict {
   const versions = versionsOf(history);
   if ('anomaly' in versions) {
@@ -65,7 +66,7 @@ function severalName(cycle: readonly WitnessStep[]): AnomalyName {
   return isFork ? 'long fork' : 'anti-dependency cycle';
 }
 
-/** The transactions of a cycle: what lies between two of them is one reason. */
+/** Converts a cycle into its transactions, skipping the auxiliary nodes. */
 function witnessOf(graph: Graph, cycle: readonly Link[]): readonly WitnessStep[] {
   return cycle.flatMap(({ node, edge }): WitnessStep[] => {
     if (node >= graph.transactions) return [];
@@ -96,7 +97,7 @@ function explained(history: readonly Transaction[], witness: readonly WitnessSte
   return lines.join('; but ');
 }
 
-/** A transaction by its line, as people count. */
+/** Names a transaction by its 1-based position in the history. */
 function nameIn(history: readonly Transaction[], place: number): string {
   return `transaction ${place + 1} of client ${history[place]!.client}`;
 }

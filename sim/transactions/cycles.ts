@@ -1,18 +1,18 @@
-/** The shortest cycle of a graph of transactions, through edges of chosen kinds. */
+/** Finds the shortest cycle in a dependency graph, restricted to chosen edge kinds. */
 import { edgeKind, type Graph, isPassage } from './graph.js';
 
-/** A node, and the edge by which the cycle goes on from it. */
+/** A node of a cycle, and the edge that leaves it. */
 export interface Link {
   readonly node: number;
   readonly edge: number;
 }
 
-/** So many steps a search takes at most; a cycle that it has is found all the same. */
+/** The search budget, in edge visits. It is checked between rounds of the deepening search. */
 const stepsMax = 20_000_000;
 
 /**
- * The nodes that lie on some cycle of edges of these kinds, by their component; -1: on none
- * (Tarjan's algorithm, without recursion).
+ * Maps each node to its strongly connected component, or to -1 if it is on no cycle of the given
+ * edge kinds. Uses Tarjan's algorithm, without recursion.
  */
 export function components(graph: Graph, kinds: number): Int32Array {
   const component = new Int32Array(graph.nodes).fill(-1);
@@ -28,7 +28,7 @@ export function components(graph: Graph, kinds: number): Int32Array {
 class Visit {
   readonly #graph: Graph;
   readonly #kinds: number;
-  /** When a node was found, from 1 on, and the earliest node that it leads back to. */
+  /** Each node's discovery index, from 1. `#low` is its lowlink. */
   readonly #order: Int32Array;
   readonly #low: Int32Array;
   readonly #next: Int32Array;
@@ -45,7 +45,7 @@ class Visit {
     this.#isOpen = new Uint8Array(graph.nodes);
   }
 
-  /** The components that are found from a node, unless it was found before. */
+  /** Yields the components that are reachable from `root`, unless it was already visited. */
   *from(root: number): Generator<readonly number[]> {
     if (this.#order[root] !== 0) return;
     const path = [this.#enter(root)];
@@ -69,7 +69,7 @@ class Visit {
     return node;
   }
 
-  /** Follows the edges of a node that are left, up to one to a node that is new. */
+  /** Continues through a node's edges, and returns the next unvisited target. */
   #goOn(node: number): number | undefined {
     const { starts, targets } = this.#graph;
     while (this.#next[node]! < starts[node + 1]!) {
@@ -93,7 +93,7 @@ class Visit {
   }
 }
 
-/** Whether an edge is of these kinds; from a node between transactions all lead on. */
+/** Whether an edge has one of the kinds. Edges from a key's auxiliary node match every kind. */
 function isOf({ kinds: kindOf }: Graph, edge: number, kinds: number): boolean {
   const kind = kindOf[edge]!;
   if (isPassage(kind)) return (kind & edgeKind.time) === 0 || (kinds & edgeKind.time) !== 0;
@@ -101,9 +101,8 @@ function isOf({ kinds: kindOf }: Graph, edge: number, kinds: number): boolean {
 }
 
 /**
- * The shortest cycle that begins with an edge of the kinds `first` and goes on by those of `rest`;
- * undefined if there is none. Searches from all nodes reach further step by step, so that a short
- * cycle is found soon, wherever it is.
+ * Returns the shortest cycle whose first edge has a kind in `first` and whose other edges have
+ * kinds in `rest`, if any. Iterative deepening over all start nodes finds short cycles quickly.
  */
 export function shortestCycle(
   graph: Graph,
@@ -129,13 +128,13 @@ export function shortestCycle(
   return undefined;
 }
 
-/** Searches from one node for another, within a component, breadth first. */
+/** A breadth-first search between two nodes of one component. */
 class Walk {
   steps = 0;
   readonly #graph: Graph;
   readonly #component: Int32Array;
   readonly #kinds: number;
-  /** By node, in which search it was found last, and by which edge from where. */
+  /** For each node: the last search that reached it, and by which edge and predecessor. */
   readonly #found: Int32Array;
   readonly #edges: Int32Array;
   readonly #before: Int32Array;
@@ -150,7 +149,7 @@ class Walk {
     this.#before = new Int32Array(graph.nodes);
   }
 
-  /** The way there; *cut* where it would be longer than `reach`, if there is one. */
+  /** Returns the shortest path, or `'cut'` if the search stopped at `depthMax`. */
   from(start: number, goal: number, reach: number): readonly Link[] | 'cut' | undefined {
     const { starts, targets } = this.#graph;
     this.#search++;

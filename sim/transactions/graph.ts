@@ -1,37 +1,35 @@
 /**
- * Which transaction had to come before which other one: because of what was written and read, and
- * because of the time. All edges are in flat lists, since there are a few for each transaction, and
- * hundreds of thousands of those.
+ * The dependency graph of a history: write, read, anti- and real-time dependencies. Edges are in
+ * flat arrays, because a history may have hundreds of thousands of transactions.
  *
- * Beside the transactions, the graph has nodes of two more kinds, which keep it small. One stands
- * for each end of a transaction, in a chain, through which all that ended earlier comes before
- * whatever began later. One stands for each key, between those who saw all of its list and those
- * whose appends nobody saw.
+ * Two kinds of auxiliary nodes keep the graph small. A chain of completion nodes orders every
+ * transaction after all that ended before it began. One node per key links the readers of its last
+ * observed version to the writers whose appends were never observed.
  */
 import { isDone } from '../linearizability/operation.js';
 import type { Why } from './anomaly.js';
 import type { Transaction } from './transaction.js';
 import type { KeyVersions } from './versions.js';
 
-/** What an edge is, as a bit: searches choose several. */
+/** Edge kinds as bits, so that a search can select several. */
 export const edgeKind: Readonly<Record<Why, number>> = {
   'written over': 1,
   read: 2,
   'not seen': 4,
   time: 8,
 };
-/** It leads on from a node that is no transaction. */
+/** Marks an edge that leaves an auxiliary node. */
 const passage = 16;
 
 export interface Graph {
-  /** The first nodes are the transactions, by their places. */
+  /** The number of transactions. They are the first nodes, in history order. */
   readonly transactions: number;
   readonly nodes: number;
-  /** The edges of node `n` stand from `starts[n]` to `starts[n + 1]`. */
+  /** The edges of node `n` have the indexes from `starts[n]` up to `starts[n + 1]`. */
   readonly starts: Int32Array;
   readonly targets: Int32Array;
   readonly kinds: Uint8Array;
-  /** Which key an edge is about, by its place among `keys`; -1: none. */
+  /** For each edge, the index of its key in `keys`, or -1. */
   readonly about: Int32Array;
   readonly keys: readonly string[];
 }
@@ -68,7 +66,7 @@ export function graphOf(
   return { transactions: history.length, nodes, keys, ...packed(edges, nodes) };
 }
 
-/** `end` is the node of the key: all behind its last version that anybody saw. */
+/** Adds one key's dependencies. `end` is the auxiliary node after its last observed version. */
 function addVersions(edges: Edges, versions: KeyVersions, about: number, end: number): void {
   const { writers, readers, unseen } = versions;
   for (const [place, writer] of writers.entries()) {
@@ -77,7 +75,7 @@ function addVersions(edges: Edges, versions: KeyVersions, about: number, end: nu
     for (const reader of readers[place + 1] ?? []) edges.add(writer, reader, edgeKind.read, about);
   }
   const last = writers.at(-1);
-  // Whoever appended there itself is not before itself.
+  // A reader that is also an unobserved writer must not precede itself.
   const isUnseen = new Set(unseen);
   if (unseen.length > 0 && last !== undefined) {
     edges.add(last, end, edgeKind['written over'], about);
@@ -94,7 +92,7 @@ function addVersions(edges: Edges, versions: KeyVersions, about: number, end: nu
   }
 }
 
-/** Whatever ended before another began comes before it. */
+/** Adds the real-time edges, and returns the new node count. */
 function addTime(edges: Edges, history: readonly Transaction[], first: number): number {
   const ended = history.flatMap((one, place) => (isDone(one) ? [place] : []));
   ended.sort((a, b) => history[a]!.returned! - history[b]!.returned!);
@@ -113,7 +111,7 @@ function addTime(edges: Edges, history: readonly Transaction[], first: number): 
   return first + at;
 }
 
-/** The same by node, for walks. */
+/** Converts the edge list into compressed sparse rows. */
 function packed({ from, to, kinds, about }: Edges, nodes: number) {
   const starts = new Int32Array(nodes + 1);
   for (const node of from) starts[node + 1]!++;

@@ -1,6 +1,6 @@
 /**
- * Transactions over lists, as clients saw them. Lists tell more than other values: whoever reads
- * one sees all that was appended before, and in which order.
+ * List-append transactions, as clients observed them. A read of a list reveals all earlier appends
+ * and their order.
  */
 import { isDone, type Operation } from '../linearizability/operation.js';
 
@@ -8,27 +8,27 @@ export type ListStep =
   | { readonly type: 'append'; readonly key: string; readonly value: ListValue }
   | { readonly type: 'read'; readonly key: string };
 
-/** No value is appended to a key twice. */
+/** A list element. Each value is appended to a key at most once. */
 export type ListValue = string | number;
 
 export interface TransactionInput {
   readonly steps: readonly ListStep[];
 }
 
-/** Of each step what it answered: of a read the list, of an append nothing. */
+/** The result of each step: the list for a read, and null for an append. */
 export type TransactionOutput = readonly (readonly ListValue[] | null)[];
 
 export type Transaction = Operation<TransactionInput, TransactionOutput>;
 
-/** What a transaction did to one key, as far as others can tell. */
+/** A transaction's externally visible accesses to one key. */
 export interface Access {
   readonly key: string;
-  /** What the first read saw of others; undefined where it read nothing. */
+  /** The other transactions' values that it read, or undefined if it did not read the key. */
   readonly seen: readonly ListValue[] | undefined;
   readonly appended: readonly ListValue[];
 }
 
-/** By key; or what a transaction says that does not even fit itself. */
+/** Returns a transaction's accesses by key, or a description of an internal inconsistency. */
 export function accessesOf(transaction: Transaction): readonly Access[] | string {
   const accesses = new Map<string, { seen?: readonly ListValue[]; appended: ListValue[] }>();
   for (const [place, step] of transaction.input.steps.entries()) {
@@ -55,7 +55,7 @@ export function isSame(one: readonly ListValue[], other: readonly ListValue[]): 
   return one.length === other.length && one.every((value, i) => value === other[i]);
 }
 
-/** A list as people read it: of a long one the end. */
+/** Formats a list, showing at most its last five values. */
 export function listText(values: readonly ListValue[]): string {
   const shown = values.slice(-5).map(String).join(' ');
   return `[${values.length > 5 ? '... ' : ''}${shown}]`;

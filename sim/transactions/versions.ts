@@ -1,18 +1,18 @@
-/** The versions of each list, in their order, as those who have read them tell. */
+/** Infers the version order of each list from the reads. */
 import type { AnomalyName } from './anomaly.js';
 import { accessesOf, isSame, type ListValue, listText, type Transaction } from './transaction.js';
 
-/** What is known of one key. Transactions are named by their places in the history. */
+/** The version history of one key. Transactions are identified by their history index. */
 export interface KeyVersions {
-  /** Who appended each value of the longest list that was seen. */
+  /** The writer of each value in the longest observed list. */
   readonly writers: readonly number[];
-  /** By how many values they have seen, who has read them. */
+  /** The readers of each version, indexed by the length of the list that they saw. */
   readonly readers: readonly (readonly number[] | undefined)[];
-  /** Who has appended something that nobody has seen. */
+  /** The committed writers whose appends were never observed. */
   readonly unseen: readonly number[];
 }
 
-/** A read that cannot be, whatever the order of the transactions is. */
+/** A read that is invalid under any order of the transactions. */
 export interface BadRead {
   readonly anomaly: AnomalyName;
   readonly transaction: number;
@@ -28,7 +28,7 @@ export function versionsOf(
   history: readonly Transaction[],
 ): ReadonlyMap<string, KeyVersions> | BadRead {
   const keys = new Map<string, Key>();
-  /** By key and value, the last of what the same transaction appended there. */
+  /** For each transaction and key with several appends, the last appended value. */
   const lastOfWriter = new Map<string, ListValue>();
   for (const [transaction, one] of history.entries()) {
     const accesses = accessesOf(one);

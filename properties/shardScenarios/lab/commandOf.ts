@@ -1,4 +1,4 @@
-/** The calls of clerks as commands of the key-value store that ships, and what it answers. */
+/** Translates clerk operations to commands of the key-value store, and its replies to values. */
 import { encodeCommand, operation } from '../../../services/kv/store/kvCommand.js';
 import type { KvInput, KvValue } from '../../../sim/linearizability/kv.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
@@ -15,7 +15,7 @@ export function commandOf(input: KvInput): Uint8Array {
   return encodeCommand(codes[input.type], 0, utf8.encode(input.key), ...value);
 }
 
-/** What the store has answered; null for a key without a value, and to whoever writes. */
+/** Parses a reply. Returns null for a missing key and for writes. */
 export function valueOf(reply: string): KvValue {
   assertThat(!reply.startsWith('-'), `the store answered ${reply}`);
   return reply.startsWith('$') ? reply.slice(1) : null;

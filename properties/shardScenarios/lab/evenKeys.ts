@@ -1,4 +1,4 @@
-/** Keys that lie apart: where the labs have a shard for each key, so does this. */
+/** Test keys that are spread evenly over the slots, like the labs' one key per shard. */
 import { keySlot, slotCount } from '../../../services/kv/store/keySlot.js';
 
 const utf8 = new TextEncoder();
@@ -7,10 +7,7 @@ export function slotOf(key: string): number {
   return keySlot(utf8.encode(key));
 }
 
-/**
- * So many keys, whose slots lie as far apart as they can: where the labs have so many shards, there
- * is a key in each.
- */
+/** Returns one key from each of `count` equal slot ranges. */
 export function evenKeys(count: number): readonly string[] {
   const keys = new Map<number, string>();
   for (let number = 0; keys.size < count; number++) {

@@ -1,17 +1,17 @@
-/** What the servers of a group run: the key-value store that ships, sharded. */
+/** The state machine of a lab group: the production key-value store, sharded. */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import { shardableKvStateMachine } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import { sharded } from '../../../services/shards/sharded.js';
 import type { Ways } from '../../../sim/groups/ways.js';
 
-/** For one process, with its ways to the other groups. The first group has everything at first. */
+/** Creates the state machine for one server process. The first group initially owns all shards. */
 export function groupMachine(
   group: string,
   isFirst: boolean,
   way: ReturnType<Ways['from']>,
 ): StateMachine<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
-  // It is heard of at once, and otherwise like any other promise.
+  // The link returns a synchronous promise, which otherwise behaves like a native one.
   const execute = way as unknown as (group: string, command: Uint8Array) => Promise<unknown>;
   const options = { group, isFirst, codec: slotCodec, neighbours: { execute } };
   return sharded(shardableKvStateMachine(), options);

@@ -1,4 +1,4 @@
-/** A client of the cluster that plans, with one call at a time. Each call is a task. */
+/** A client of the cluster that holds the plan. It makes one call at a time, each as a task. */
 import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
 import type { ShardConfiguration } from '../../../services/shards/shardConfiguration.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
@@ -16,7 +16,7 @@ export class LabController {
     this.#planning = planning;
   }
 
-  /** These groups join, in one change; answers the configuration that it makes. */
+  /** Adds the groups in one change, and returns the new configuration. */
   join(...groups: readonly number[]): Task<ShardConfiguration> {
     return this.#change({ type: 'join', groups: groupsOf(...groups) });
   }
@@ -25,12 +25,12 @@ export class LabController {
     return this.#change({ type: 'leave', groups: groups.map(nameOf) });
   }
 
-  /** Gives a shard to a group. */
+  /** Assigns a shard to a group. */
   move(group: number, shard: number): Task<ShardConfiguration> {
     return this.#change({ type: 'move', group: nameOf(group), first: shard, last: shard });
   }
 
-  /** The latest configuration, or the one with this number. */
+  /** Returns the configuration with the given number, or the latest. */
   *query(number?: number): Task<ShardConfiguration> {
     const known = yield* this.#ask('query', this.#planning.query);
     if (number === undefined) return known.at(-1)!;

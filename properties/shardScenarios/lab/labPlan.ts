@@ -1,4 +1,4 @@
-/** The plan of a test, which knows groups by their numbers, and when groups have what it says. */
+/** Changes a scenario's plan by group numbers, and waits for the groups to converge to it. */
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import { type ShardConfiguration, unplanned } from '../../../services/shards/shardConfiguration.js';
 import { ownerOf } from '../../../services/shards/shardRanges.js';
@@ -10,7 +10,7 @@ import type { Task } from '../../../sim/scenarios/lab/task.js';
 import { nameOf } from './groupNames.js';
 import type { LabController } from './labController.js';
 
-/** A group that says nothing for so long has not got what it is to have, ms. */
+/** A group that does not respond within this time, in ms, counts as not converged. */
 const silenceMs = 500;
 const lookMs = 20;
 
@@ -20,29 +20,29 @@ export class LabPlan {
   readonly #groups: readonly LabClient[];
   #latest = unplanned;
 
-  /** `groups`: a client of each. */
+  /** `groups` has one client per group. */
   constructor(lab: LabTime, controller: LabController, groups: readonly LabClient[]) {
     this.#lab = lab;
     this.#controller = controller;
     this.#groups = groups;
   }
 
-  /** The latest configuration that this test has heard of. */
+  /** The latest configuration that this scenario has seen. */
   get latest(): ShardConfiguration {
     return this.#latest;
   }
 
-  /** These groups join, in one change. */
+  /** Adds the groups in one change. */
   join(...groups: readonly number[]): void {
     this.#lab.finish(this.joining(...groups));
   }
 
-  /** These groups leave, in one change. */
+  /** Removes the groups in one change. */
   leave(...groups: readonly number[]): void {
     this.#lab.finish(this.leaving(...groups));
   }
 
-  /** Asks for the latest configuration. */
+  /** Fetches the latest configuration. */
   refresh(): void {
     this.#latest = this.#lab.finish(this.#controller.query());
   }
@@ -55,13 +55,13 @@ export class LabPlan {
     return this.#follow(this.#controller.leave(...groups));
   }
 
-  /** The group that is to have a slot, by the latest configuration or this one. */
+  /** The group to which a slot is assigned, in the given or the latest configuration. */
   ownerOf(slot: number, { ranges } = this.latest): number {
     const owner = ownerOf(ranges, slot) ?? nameOf(0);
     return this.#groups.findIndex((_, group) => nameOf(group) === owner);
   }
 
-  /** Waits until every group has what it is to have, and nothing else. */
+  /** Waits until every group owns exactly its assigned shards. */
   settle(withinMs = 10_000): void {
     this.#lab.finish(this.settling(), withinMs);
   }

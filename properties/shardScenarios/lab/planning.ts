@@ -1,4 +1,4 @@
-/** Who makes the plan, and how it is asked: a controller of its own, or the first group. */
+/** Adapters for the two holders of the plan: a standalone controller, or the first group. */
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
@@ -9,18 +9,18 @@ import type { ShardsContext } from '../../../services/shards/shards.js';
 import { ScenarioFailed } from '../../../sim/scenarios/lab/scenarioFailed.js';
 
 export interface Planning {
-  /** Of the cluster that plans. */
+  /** The codec of the cluster that holds the plan. */
   readonly codec: Codec;
-  /** An event for the plan as a command. */
+  /** Encodes a plan event as a command. */
   readonly commandOf: (event: ShardsEvent) => unknown;
   readonly query: unknown;
-  /** The configurations that an answer names, the latest last. Throws for a refusal. */
+  /** Extracts the configurations from a result, oldest first. Throws for a rejection. */
   readonly configurationsIn: (answer: unknown) => readonly ShardConfiguration[];
 }
 
 const address = { machine: 'shards', key: 'plan' } as const;
 
-/** A cluster that only plans, with the replicated statechart `shards`, as the labs have it. */
+/** A standalone controller that replicates the `shards` statechart, as in the labs. */
 export const controllerPlans: Planning = {
   codec: jsonCodec,
   commandOf: (event) => ({ ...address, event }),
@@ -33,7 +33,7 @@ export const controllerPlans: Planning = {
   },
 };
 
-/** The log of the first group has the plan, as it does wherever there is no controller. */
+/** The first group's log holds the plan, which is the default without a controller. */
 export const firstGroupPlans: Planning = {
   codec: bytesCodec,
   commandOf: (event) => slotCodec.order({ order: 'plan', event }),

@@ -1,4 +1,4 @@
-/** Plays a row of the scenario table on shards on one seed. */
+/** Runs one sharding scenario with one seed. */
 import type { Law } from '../../../sim/law.js';
 import { failureOf } from '../../../sim/scenarios/lab/playScenario.js';
 import type { ShardScenario } from '../shardScenario.js';
@@ -7,14 +7,14 @@ import { ShardLab } from './shardLab.js';
 export interface ShardScenarioResult {
   readonly row: string;
   readonly seed: number;
-  /** What did not hold; undefined if all did. */
+  /** The failed assertion or invariant, if any. */
   readonly failure: string | undefined;
   readonly virtualMs: number;
-  /** Names the run: that of the same row on the same seed is the same. */
+  /** A hash of the run. The same scenario and seed give the same digest. */
   readonly digest: string;
 }
 
-/** Plays it under these laws, which each cluster has to keep. */
+/** Runs the scenario, checking the given invariants in each cluster. */
 export function playShardScenario(
   scenario: ShardScenario,
   seed: number,

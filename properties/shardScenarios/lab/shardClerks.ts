@@ -1,7 +1,6 @@
 /**
- * The clerks of the labs on shards: clients of the store that go to the group that has a key, and
- * ask again where that has changed. What they asked and heard is the history that is checked in the
- * end.
+ * Clerks, the labs' term for store clients. They route each key to its group, follow redirects, and
+ * record a history that is checked at the end.
  */
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import { type ShardConfiguration, unplanned } from '../../../services/shards/shardConfiguration.js';
@@ -18,11 +17,11 @@ import { slotOf } from './evenKeys.js';
 import { nameOf } from './groupNames.js';
 import type { ShardLab } from './shardLab.js';
 
-/** A group that does not answer a read for so long is left for whoever the plan names, ms. */
+/** The read timeout, in ms, after which a clerk reloads the plan. */
 const silenceMs = 500;
-/** Who is told to come back does so after so long, ms. */
+/** The delay before a retry or before following a redirect, in ms. */
 const comeBackMs = 5;
-/** Who is told that a key is elsewhere, and not where, asks for the plan after so long, ms. */
+/** The delay before reloading the plan after a redirect without a destination, in ms. */
 const lostMs = 50;
 
 export class ShardClerks {
@@ -41,7 +40,7 @@ export class ShardClerks {
     return clerkOf((input) => this.history.record(client, input, way.ask(input)));
   }
 
-  /** One that knows of one group alone, and asks that until it has an answer. */
+  /** A clerk that sends all requests to one group, retrying until that serves them. */
   stubborn(group: number): Clerk {
     const client = this.#made++;
     const way = new Way(this.#lab, nameOf(group));
@@ -49,12 +48,12 @@ export class ShardClerks {
   }
 }
 
-/** How one clerk finds the group that has a key. */
+/** Routes one clerk's requests to the groups that own the keys. */
 class Way {
   readonly #lab: ShardLab;
   readonly #only: string | undefined;
   readonly #clients = new Map<string, LabClient>();
-  /** Where slots are, as groups have said, since one was asked for the plan. */
+  /** The slot owners learned from redirects since the plan was loaded. */
   readonly #told = new Map<number, string>();
   #plan: ShardConfiguration | undefined;
 
@@ -85,7 +84,7 @@ class Way {
     }
   }
 
-  /** Undefined: a read that was not answered. Commands wait, as they may have been done. */
+  /** Returns undefined if a read times out. Writes have no timeout, since they may have applied. */
   *#askOnce(group: string, input: KvInput): Task<string | undefined> {
     const kind = isQuery(input) ? 'query' : 'command';
     const timeoutMs = kind === 'query' ? silenceMs : undefined;
@@ -95,13 +94,13 @@ class Way {
     return undefined;
   }
 
-  /** Where nobody has planned anything, the first group has it. */
+  /** A slot's owner. Without a plan, that is the first group. */
   *#groupOf(slot: number): Task<string> {
     this.#plan ??= yield* this.#askForPlan();
     return this.#told.get(slot) ?? ownerOf(this.#plan.ranges, slot) ?? nameOf(0);
   }
 
-  /** Every group knows the plan that has joined: the first to answer will do. */
+  /** Loads the plan from the first group that responds with one. */
   *#askForPlan(): Task<ShardConfiguration> {
     for (const group of this.#lab.groups.keys()) {
       const client = this.#clientOf(nameOf(group));
@@ -121,7 +120,7 @@ class Way {
     return client;
   }
 
-  /** It will ask for the plan. */
+  /** Clears the routing information, so that the plan is reloaded. */
   #forget(): void {
     this.#plan = undefined;
     this.#told.clear();

@@ -1,7 +1,7 @@
 /**
- * The harness of the labs on shards: groups of three servers that share a key-value store, and a
- * controller that says which group is to have which shards, all in one virtual time. The first
- * group has everything until others have joined.
+ * The harness for sharding scenarios: groups of three servers that run a sharded key-value store,
+ * and a controller that holds the plan, all on one virtual clock. The first group initially owns
+ * all shards.
  */
 
 import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
@@ -28,26 +28,28 @@ import { controllerPlans, firstGroupPlans, type Planning } from './planning.js';
 import { tellPlans } from './tellPlans.js';
 
 const servers = 3;
-/** Beside no server: what cuts one off concerns no client, and no other group. */
+/**
+ * A network location beside no server, so that partitioning a server affects no client or group.
+ */
 const nowhere = servers;
-/** The seed of each cluster is drawn for this. */
+/** The random stream from which each cluster's seed is drawn. */
 const clusterPurpose = 110;
 
-/** Which groups a test of the labs on shards wants. */
+/** The setup of a sharding scenario. */
 export interface ShardLabSettings {
-  /** Such as `S1`. */
+  /** The scenario's id, such as `S1`. */
   readonly row: string;
-  /** As the labs call it. */
+  /** The test's name in the labs. */
   readonly name: string;
-  /** How many groups there are (3). */
+  /** The number of groups. Default: 3. */
   readonly groups?: number;
-  /** How many shards the controller divides (16,384). */
+  /** The number of shards that the controller assigns. Default: 16,384. */
   readonly shards?: number;
-  /** From how much Raft state on servers take snapshots, bytes; without it there are none. */
+  /** The log size in bytes at which servers take a snapshot. Default: no snapshots. */
   readonly limit?: number;
-  /** Whether the network is unreliable from the beginning. */
+  /** Whether the network is unreliable from the start. */
   readonly unreliable?: boolean;
-  /** Who plans: a cluster of its own, unless the first group does. */
+  /** Set if the first group holds the plan. Default: a standalone controller. */
   readonly planner?: 'first group';
 }
 
@@ -58,7 +60,7 @@ export interface ShardLabOptions {
 }
 
 export class ShardLab extends LabTime {
-  /** The cluster that plans. */
+  /** The cluster that holds the plan. */
   readonly controller: Lab;
   readonly groups: readonly Lab[];
   readonly plan: LabPlan;
@@ -97,12 +99,12 @@ export class ShardLab extends LabTime {
     for (const group of this.groups) group.checkLaws();
   }
 
-  /** A client of a group, by its name. */
+  /** Creates a client of the named group. */
   clientOf(group: string): LabClient {
     return this.#clientOf(this.groups.find((_, number) => nameOf(number) === group)!);
   }
 
-  /** A client of the cluster that plans. */
+  /** Creates a client of the cluster that holds the plan. */
   newController(): LabController {
     return new LabController(this.#clientOf(this.controller), this.planning);
   }
@@ -111,7 +113,7 @@ export class ShardLab extends LabTime {
     for (const cluster of [this.controller, ...this.groups]) cluster.setUnreliable(isUnreliable);
   }
 
-  /** All servers of these groups lose power. */
+  /** Crashes all servers of these groups. */
   crash(...groups: readonly number[]): void {
     for (const group of groups) this.groups[group]!.crash(...this.groups[group]!.numbers);
   }
@@ -120,7 +122,7 @@ export class ShardLab extends LabTime {
     for (const group of groups) this.groups[group]!.restart(...this.groups[group]!.numbers);
   }
 
-  /** How many of these are over, once none has ended for so long, ms. */
+  /** Waits until no task has finished for `quietMs`, and returns how many have finished. */
   countOver(tasks: readonly Running[], quietMs = 2_000): number {
     const over = () => tasks.filter(({ isOver }) => isOver).length;
     for (let count = -1; ; this.sleep(quietMs)) {
@@ -129,7 +131,7 @@ export class ShardLab extends LabTime {
     }
   }
 
-  /** Asserts that no group has taken a snapshot, or that each has. */
+  /** Asserts that every group has taken a snapshot, or that none has. */
   checkSnapshots(areWanted: boolean): void {
     for (const [group, { applied }] of this.groups.entries()) {
       const { snapshots } = applied;
@@ -138,12 +140,12 @@ export class ShardLab extends LabTime {
     }
   }
 
-  /** Bytes of the snapshots of all servers of all groups, */
+  /** The total size of all servers' snapshots, in bytes. */
   get snapshotBytes(): number {
     return this.#sumOfAll((group, server) => group.snapshotBytes(server));
   }
 
-  /** and of their logs. */
+  /** The total size of all servers' logs, in bytes. */
   get raftStateBytes(): number {
     return this.#sumOfAll((group, server) => group.raftStateBytes(server));
   }
@@ -165,12 +167,12 @@ export class ShardLab extends LabTime {
   }
 }
 
-/** What the servers of a controller run. */
+/** The state machine of a standalone controller. */
 const controller = (shards?: number) => replicate({ shards: shardsMachine(shards) });
 
 /**
- * An entry has at least fifty bytes. A log on disk loses whole segments, and a server that starts
- * has all that is left there; so they are small.
+ * Settings that keep a log near `limit` bytes, given entries of at least 50 bytes. Segments are
+ * small, because a log on disk is truncated only by whole segments.
  */
 function limitedLog(limit: number) {
   const snapshotAfterEntries = Math.max(1, Math.floor(limit / 50));

@@ -1,14 +1,14 @@
-/** Tells all groups what a controller wants: they move their shards by themselves then. */
+/** Relays a standalone controller's configurations to all groups, which then move their shards. */
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import type { LabTime } from '../../../sim/scenarios/lab/labTime.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
 import type { LabController } from './labController.js';
 
-/** It looks for another configuration so often, ms. */
+/** The poll interval for new configurations, in ms. */
 const lookMs = 50;
 
-/** Who is down hears of it when it is back. */
+/** Sends each new configuration to every group. A group that is down receives it on return. */
 export function* tellPlans(
   lab: LabTime,
   controller: LabController,

@@ -1,4 +1,4 @@
-/** Keys of a test, and what they have to hold: one clerk writes, appends to and reads them. */
+/** A scenario's keys and their expected values, with operations that write and verify them. */
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Running, Task } from '../../../sim/scenarios/lab/task.js';
@@ -6,9 +6,9 @@ import type { ShardClerks } from './shardClerks.js';
 import type { ShardLab } from './shardLab.js';
 
 interface Appending {
-  /** How much is appended at a time, characters. */
+  /** The number of characters per append. */
   readonly length: number;
-  /** The rest between two of them, ms. */
+  /** The pause between appends, in ms. */
   readonly everyMs: number;
   readonly over: { readonly isOver: boolean };
 }
@@ -27,7 +27,7 @@ export class Texts {
     this.#clerk = clerks.clerk();
   }
 
-  /** Gives these keys, or all, a new text of so many characters; a new clerk writes them. */
+  /** Writes a random text of `length` characters to the given keys, or to all, with a new clerk. */
   write(length: number, ...keys: readonly string[]): void {
     const clerk = this.#clerks.clerk();
     for (const key of keys.length === 0 ? this.keys : keys) {
@@ -37,7 +37,7 @@ export class Texts {
     }
   }
 
-  /** Reads each key, and appends so many characters: by a clerk that goes where it always has. */
+  /** Verifies each key and appends to it, using a long-lived clerk whose routes may be stale. */
   append(length: number): void {
     const reader = this.#clerks.clerk();
     for (const key of this.keys) {
@@ -49,8 +49,8 @@ export class Texts {
   }
 
   /**
-   * Asserts that these keys, or all, hold what they have to. A new clerk reads them, and goes where
-   * the plan says: others may have gone somewhere else all the time.
+   * Asserts that the given keys, or all, have their expected values. Uses a new clerk, which routes
+   * by the current plan and so exposes writes that went to a stale owner.
    */
   check(...keys: readonly string[]): void {
     const clerk = this.#clerks.clerk();
@@ -65,7 +65,7 @@ export class Texts {
     assertThat(value === expected, () => `${key} is ${value}, not ${expected}`);
   }
 
-  /** For each key a clerk that appends to it, again and again, until it is over. */
+  /** Starts one clerk per key, which appends until `over.isOver` is set. */
   appendAlways(how: Appending): readonly Running[] {
     return this.keys.map((key) => this.#lab.spawn(this.#appending(key, how)));
   }

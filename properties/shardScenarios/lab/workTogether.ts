@@ -1,25 +1,25 @@
-/** Clerks that work on each other's keys, until they are told to stop. */
+/** A workload of clerks that access shared keys until they are stopped. */
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
 import { token } from '../../../sim/scenarios/lab/tokens.js';
 import type { ShardClerks } from './shardClerks.js';
 import type { ShardLab } from './shardLab.js';
 
-/** What was under way when all was over is answered within this time, ms. */
+/** Pending requests must complete within this time after the workload stops, in ms. */
 const settledWithinMs = 20_000;
 /**
- * The more there are, the longer they rest between two calls, since a simulated second costs what
- * happens in it, ms.
+ * The maximum pause between a clerk's calls, in ms per clerk. It grows with the number of clerks,
+ * which keeps the cost of a simulated second constant.
  */
 const restMsEach = 10;
 
 export interface Work {
-  /** How many clerks there are. */
+  /** The number of clerks. */
   readonly count: number;
   readonly keys: readonly string[];
 }
 
-/** Begins it; answers what ends it. */
+/** Starts the workload, and returns the means to stop it. */
 export function workTogether(lab: ShardLab, clerks: ShardClerks, { count, keys }: Work) {
   const over = { isOver: false };
   const restMs = count * restMsEach;
@@ -42,7 +42,7 @@ interface Worker {
   readonly over: { readonly isOver: boolean };
 }
 
-/** Half of what it does appends, one in twenty writes, and the rest reads. */
+/** Runs one clerk: 50 % appends, 5 % writes and 45 % reads. */
 function* work(lab: ShardLab, { clerk, client, keys, restMs, over }: Worker): Task {
   for (let number = 0; !over.isOver; number++) {
     const key = keys[lab.draw(keys.length)]!;
