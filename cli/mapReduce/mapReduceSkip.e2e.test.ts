@@ -55,9 +55,9 @@ describe.concurrent('bad records', () => {
     writeFileSync(path.join(folder, name), text.map((line) => `${line}\n`).join(''));
     const job = run(`failed${first}`, '--workers', '1', '--attempts', '2', name);
     expect(await job.ended).toBe(1);
-    const expectedLocation = location.replace('text', name);
+    const expected = location.replace('text', name);
     expect(job.stderr).toBe(
-      `raftchart: the job failed: map task 0 failed 2 times; the last time at ${expectedLocation}\n`,
+      `raftchart: the job failed: map task 0 failed 2 times; the last time at ${expected}\n`,
     );
     expect(existsSync(path.join(folder, `failed${first}`))).toBe(false);
   });

@@ -6,7 +6,7 @@ import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys, slotOf } from './lab/evenKeys.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';
-import { Texts } from './lab/texts.js';
+import { ExpectedValues } from './lab/texts.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** Three replicas of thirty 1,000-byte values, plus allowances for logs and migrating data. */
@@ -20,27 +20,27 @@ export const deleteChallenge: ShardScenario = {
   run(lab) {
     lab.plan.join(0);
     const clerks = new ShardClerks(lab);
-    const texts = new Texts(lab, clerks, evenKeys(30));
+    const texts = new ExpectedValues(lab, clerks, evenKeys(30));
     texts.write(1_000);
-    const some = () => texts.check(...texts.keys.slice(0, 3));
-    some();
+    const checkFirstKeys = () => texts.check(...texts.keys.slice(0, 3));
+    checkFirstKeys();
     for (let round = 0; round < 2; round++) {
       lab.plan.join(1);
       lab.plan.leave(0);
       lab.plan.join(2);
       lab.sleep(3 * electionMs);
-      some();
+      checkFirstKeys();
       lab.plan.leave(1);
       lab.plan.join(0);
       lab.plan.leave(2);
       lab.sleep(3 * electionMs);
-      some();
+      checkFirstKeys();
     }
     lab.plan.join(1);
     lab.plan.join(2);
-    for (let look = 0; look < 3; look++) {
+    for (let round = 0; round < 3; round++) {
       lab.sleep(electionMs);
-      some();
+      checkFirstKeys();
     }
     const bytes = lab.raftStateBytes + lab.snapshotBytes;
     assertThat(bytes <= storedBytesMax, `the groups keep ${bytes} bytes`);
@@ -59,7 +59,7 @@ export const unaffectedChallenge: ShardScenario = {
   run(lab) {
     lab.plan.join(0);
     const clerks = new ShardClerks(lab);
-    const texts = new Texts(lab, clerks, evenKeys(10));
+    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
     texts.write(5);
     lab.plan.join(1);
     lab.sleep(electionMs);
@@ -87,14 +87,14 @@ export const partialChallenge: ShardScenario = {
     lab.plan.join(0, 1, 2);
     lab.sleep(electionMs);
     const clerks = new ShardClerks(lab);
-    const texts = new Texts(lab, clerks, evenKeys(10));
+    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
     texts.write(5);
     const owned = [...ownedBy(lab, texts, 1), ...ownedBy(lab, texts, 2)];
     assertThat(owned.length >= 6, `two groups of three have ${owned.length} of 10 keys`);
     lab.crash(0);
     lab.plan.leave(0, 2);
     lab.sleep(electionMs);
-    const clerk = clerks.stubborn(1);
+    const clerk = clerks.pinnedClerk(1);
     for (const key of owned) {
       lab.finish(texts.checking(key, clerk));
       texts.write(5, key);
@@ -105,6 +105,6 @@ export const partialChallenge: ShardScenario = {
 };
 
 /** The keys that the plan assigns to a group. */
-function ownedBy(lab: ShardLab, texts: Texts, group: number): readonly string[] {
+function ownedBy(lab: ShardLab, texts: ExpectedValues, group: number): readonly string[] {
   return texts.keys.filter((key) => lab.plan.ownerOf(slotOf(key)) === group);
 }

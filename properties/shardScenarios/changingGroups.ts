@@ -3,7 +3,7 @@ import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';
-import { Texts } from './lab/texts.js';
+import { ExpectedValues } from './lab/texts.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** Eight times the labs' log size limit. */
@@ -17,7 +17,7 @@ export const joinLeave: ShardScenario = {
   run(lab) {
     lab.plan.join(0);
     const clerks = new ShardClerks(lab);
-    const texts = new Texts(lab, clerks, evenKeys(10));
+    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
     texts.write(5);
     texts.check();
     lab.plan.join(1);
@@ -34,14 +34,14 @@ export const joinLeave: ShardScenario = {
 };
 
 /** Snapshots contain moved shards, logs stay short, and a restart of all servers loses nothing. */
-export const snapshot: ShardScenario = {
+export const snapshotsAfterMoves: ShardScenario = {
   row: 'S4',
   name: 'Snapshot',
   limit: 1_000,
   run(lab) {
     lab.plan.join(0);
     const clerks = new ShardClerks(lab);
-    const texts = new Texts(lab, clerks, evenKeys(30));
+    const texts = new ExpectedValues(lab, clerks, evenKeys(30));
     texts.write(20);
     texts.check();
     lab.plan.join(1);
@@ -72,7 +72,7 @@ export const missChange: ShardScenario = {
   run(lab) {
     lab.plan.join(0);
     const clerks = new ShardClerks(lab);
-    const texts = new Texts(lab, clerks, evenKeys(10));
+    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
     texts.write(20);
     texts.check();
     lab.plan.join(1);
@@ -109,7 +109,7 @@ export const unreliableChanges1: ShardScenario = {
   run(lab) {
     lab.plan.join(0);
     const clerks = new ShardClerks(lab);
-    const texts = new Texts(lab, clerks, evenKeys(10));
+    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
     texts.write(5);
     lab.plan.join(1);
     lab.plan.join(2);

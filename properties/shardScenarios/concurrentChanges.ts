@@ -3,14 +3,14 @@ import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab, ShardLabSettings } from './lab/shardLab.js';
-import { Texts } from './lab/texts.js';
-import { workTogether } from './lab/workTogether.js';
+import { ExpectedValues } from './lab/texts.js';
+import { startWorkload } from './lab/workTogether.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** Pending requests must complete within this time after the changes end, in ms. */
 const settledWithinMs = 20_000;
 
-interface Appending {
+interface AppendScenarioOptions {
   /** The groups that join before the load starts. */
   readonly joined: readonly number[];
   /** The number of characters per append. */
@@ -21,7 +21,7 @@ interface Appending {
 }
 
 /** Groups join and leave, and all are down for a while. */
-export const concurrentChanges1 = appending(
+export const concurrentChanges1 = appendScenario(
   { row: 'S6', name: 'Concurrent1', limit: 100 },
   {
     joined: [0],
@@ -53,7 +53,7 @@ export const concurrentChanges1 = appending(
 );
 
 /** Two groups crash after they have left, possibly while they still own shards. */
-export const concurrentChanges2 = appending(
+export const concurrentChanges2 = appendScenario(
   { row: 'S7', name: 'Concurrent2' },
   {
     joined: [1, 0, 2],
@@ -83,7 +83,7 @@ export const concurrentChanges2 = appending(
  * All groups crash repeatedly during plan changes, for twelve seconds. Half of the pauses are short
  * enough to catch shards in flight, which move faster here than in the labs.
  */
-export const concurrentChanges3 = appending(
+export const concurrentChanges3 = appendScenario(
   { row: 'S8', name: 'Concurrent3', limit: 300 },
   {
     joined: [0],
@@ -91,17 +91,17 @@ export const concurrentChanges3 = appending(
     everyMs: 40,
     change(lab) {
       const untilMs = lab.nowMs + 12_000;
-      const rest = () => lab.sleep(lab.draw(lab.draw(2) === 0 ? 900 : 60));
+      const randomPause = () => lab.sleep(lab.draw(lab.draw(2) === 0 ? 900 : 60));
       while (lab.nowMs < untilMs) {
         lab.plan.join(2);
         lab.plan.join(1);
-        rest();
+        randomPause();
         lab.crash(0, 1, 2);
         lab.restart(0, 1, 2);
-        rest();
+        randomPause();
         lab.plan.leave(1);
         lab.plan.leave(2);
-        rest();
+        randomPause();
       }
       lab.sleep(2 * electionMs);
     },
@@ -109,7 +109,7 @@ export const concurrentChanges3 = appending(
 );
 
 /** Plan changes over an unreliable network. */
-export const unreliableChanges2 = appending(
+export const unreliableChanges2 = appendScenario(
   { row: 'S10', name: 'Unreliable2', limit: 100, unreliable: true },
   { joined: [0], length: 5, everyMs: 40, change: changeOften },
 );
@@ -123,7 +123,7 @@ export const unreliableChanges3: ShardScenario = {
   run(lab) {
     lab.plan.join(0);
     const clerks = new ShardClerks(lab);
-    const work = workTogether(lab, clerks, { count: 10, keys: evenKeys(10) });
+    const work = startWorkload(lab, clerks, { count: 10, keys: evenKeys(10) });
     changeOften(lab);
     lab.setUnreliable(false);
     work.end();
@@ -132,17 +132,17 @@ export const unreliableChanges3: ShardScenario = {
   },
 };
 
-function appending(settings: ShardLabSettings, options: Appending): ShardScenario {
+function appendScenario(settings: ShardLabSettings, options: AppendScenarioOptions): ShardScenario {
   return {
     ...settings,
     run(lab) {
       const { joined, length, everyMs, change } = options;
       for (const group of joined) lab.plan.join(group);
       const clerks = new ShardClerks(lab);
-      const texts = new Texts(lab, clerks, evenKeys(10));
+      const texts = new ExpectedValues(lab, clerks, evenKeys(10));
       texts.write(length);
       const over = { isOver: false };
-      const working = texts.appendAlways({ length, everyMs, over });
+      const working = texts.startAppending({ length, everyMs, over });
       change(lab);
       over.isOver = true;
       lab.setUnreliable(false);

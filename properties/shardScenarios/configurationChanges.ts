@@ -3,15 +3,15 @@ import type { ShardConfiguration, ShardGroups } from '../../services/shards/shar
 import { ownerOf, shardsOfEach } from '../../services/shards/shardRanges.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
-import { groupsOf, nameOf } from './lab/groupNames.js';
+import { groupAddresses, groupName } from './lab/groupNames.js';
 import type { LabController } from './lab/labController.js';
 import type { ShardLab } from './lab/shardLab.js';
 import type { ShardScenario } from './shardScenario.js';
 
-const shards = 10;
-const common = { groups: 0, shards } as const;
+const shardCount = 10;
+const common = { groups: 0, shards: shardCount } as const;
 /** The number of concurrent clients. */
-const crowd = 10;
+const clientCount = 10;
 
 /** As groups join and leave, the plan contains exactly the current ones. */
 export const joinAndLeave: ShardScenario = {
@@ -22,11 +22,11 @@ export const joinAndLeave: ShardScenario = {
     const controller = lab.newController();
     const empty = lab.finish(controller.query());
     assertThat(empty.number === 0 && empty.ranges.length === 0, 'there is a plan before any group');
-    checkDivided(lab.finish(controller.join(1)), 1);
+    checkAssignedTo(lab.finish(controller.join(1)), 1);
     const both = lab.finish(controller.join(2));
-    checkDivided(both, 1, 2);
-    checkDivided(lab.finish(controller.leave(1)), 2);
-    checkDivided(lab.finish(controller.leave(2)));
+    checkAssignedTo(both, 1, 2);
+    checkAssignedTo(lab.finish(controller.leave(1)), 2);
+    checkAssignedTo(lab.finish(controller.leave(2)));
     checkSame(lab.finish(controller.query(both.number)), both);
   },
 };
@@ -38,7 +38,7 @@ export const historicalQueries: ShardScenario = {
   name: 'Historical queries',
   run(lab) {
     const controller = lab.newController();
-    const known = [
+    const history = [
       controller.query(),
       controller.join(1),
       controller.join(2),
@@ -48,14 +48,15 @@ export const historicalQueries: ShardScenario = {
     ].map((call) => lab.finish(call));
     for (const server of lab.controller.numbers) {
       lab.controller.crash(server);
-      for (const one of known) checkSame(lab.finish(controller.query(one.number)), one);
+      for (const configuration of history)
+        checkSame(lab.finish(controller.query(configuration.number)), configuration);
       lab.controller.restart(server);
     }
   },
 };
 
 /** Individual shards can be assigned to a group. */
-export const moveShards: ShardScenario = {
+export const moveSingleShards: ShardScenario = {
   ...common,
   row: 'C3',
   name: 'Move',
@@ -63,17 +64,17 @@ export const moveShards: ShardScenario = {
     const controller = lab.newController();
     let latest = lab.finish(controller.join(503));
     latest = lab.finish(controller.join(504));
-    for (let shard = 0; shard < shards; shard++) {
+    for (let shard = 0; shard < shardCount; shard++) {
       const group = shard < 5 ? 503 : 504;
-      if (ownerOf(latest.ranges, shard) === nameOf(group)) continue;
+      if (ownerOf(latest.ranges, shard) === groupName(group)) continue;
       const next = lab.finish(controller.move(group, shard));
       assertThat(next.number > latest.number, `${next.number} follows ${latest.number}`);
       latest = next;
     }
     checkSame(lab.finish(controller.query()), latest);
-    const owners = Array.from({ length: shards }, (_, shard) => ownerOf(latest.ranges, shard));
-    const wanted = owners.map((_, shard) => nameOf(shard < 5 ? 503 : 504));
-    assertThat(owners.join() === wanted.join(), `the shards are assigned to ${owners.join()}`);
+    const owners = Array.from({ length: shardCount }, (_, shard) => ownerOf(latest.ranges, shard));
+    const expected = owners.map((_, shard) => groupName(shard < 5 ? 503 : 504));
+    assertThat(owners.join() === expected.join(), `the shards are assigned to ${owners.join()}`);
   },
 };
 
@@ -83,8 +84,8 @@ export const concurrentChanges: ShardScenario = {
   row: 'C4',
   name: 'Concurrent leave/join',
   run(lab) {
-    const stay = joinConcurrently(lab);
-    checkDivided(lab.finish(lab.newController().query()), ...stay);
+    const remaining = joinConcurrently(lab);
+    checkAssignedTo(lab.finish(lab.newController().query()), ...remaining);
   },
 };
 
@@ -99,9 +100,9 @@ export const minimalTransfer: ShardScenario = {
   run(lab) {
     joinConcurrently(lab);
     const controller = lab.newController();
-    const newcomers = [11, 12, 13, 14, 15];
-    for (const group of newcomers) checkFewMove(lab, controller, controller.join(group));
-    for (const group of newcomers) checkFewMove(lab, controller, controller.leave(group));
+    const newGroups = [11, 12, 13, 14, 15];
+    for (const group of newGroups) checkMinimalTransfer(lab, controller, controller.join(group));
+    for (const group of newGroups) checkMinimalTransfer(lab, controller, controller.leave(group));
   },
 };
 
@@ -114,10 +115,10 @@ export const minimalAgain: ShardScenario = {
     const controller = lab.newController();
     lab.finish(controller.join(1));
     lab.finish(controller.join(2));
-    const most = Math.floor(shards / 3) + 1;
+    const movedMax = Math.floor(shardCount / 3) + 1;
     for (const change of [controller.join(3), controller.leave(1)]) {
-      const count = checkFewMove(lab, controller, change);
-      assertThat(count > 0 && count <= most, `${count} of ${shards} shards move`);
+      const count = checkMinimalTransfer(lab, controller, change);
+      assertThat(count > 0 && count <= movedMax, `${count} of ${shardCount} shards move`);
     }
   },
 };
@@ -129,10 +130,10 @@ export const multiJoinAndLeave: ShardScenario = {
   name: 'Multi-group join/leave',
   run(lab) {
     const controller = lab.newController();
-    checkDivided(lab.finish(controller.join(1, 2)), 1, 2);
-    checkDivided(lab.finish(controller.join(3)), 1, 2, 3);
-    checkDivided(lab.finish(controller.leave(1, 3)), 2);
-    checkDivided(lab.finish(controller.leave(2)));
+    checkAssignedTo(lab.finish(controller.join(1, 2)), 1, 2);
+    checkAssignedTo(lab.finish(controller.join(3)), 1, 2, 3);
+    checkAssignedTo(lab.finish(controller.leave(1, 3)), 2);
+    checkAssignedTo(lab.finish(controller.leave(2)));
   },
 };
 
@@ -142,8 +143,8 @@ export const multiConcurrentChanges: ShardScenario = {
   row: 'C8',
   name: 'Concurrent multi leave/join',
   run(lab) {
-    const stay = multiJoinConcurrently(lab);
-    checkDivided(lab.finish(lab.newController().query()), ...stay);
+    const remaining = multiJoinConcurrently(lab);
+    checkAssignedTo(lab.finish(lab.newController().query()), ...remaining);
   },
 };
 
@@ -155,9 +156,9 @@ export const multiMinimalTransfer: ShardScenario = {
   run(lab) {
     multiJoinConcurrently(lab);
     const controller = lab.newController();
-    const newcomers = [11, 12, 13, 14, 15];
-    checkFewMove(lab, controller, controller.join(...newcomers));
-    checkFewMove(lab, controller, controller.leave(...newcomers));
+    const newGroups = [11, 12, 13, 14, 15];
+    checkMinimalTransfer(lab, controller, controller.join(...newGroups));
+    checkMinimalTransfer(lab, controller, controller.leave(...newGroups));
   },
 };
 
@@ -180,34 +181,34 @@ export const agreeOnConfiguration: ShardScenario = {
 
 /** Each client adds two groups and removes one. Returns the remaining groups. */
 function joinConcurrently(lab: ShardLab): readonly number[] {
-  const stay = Array.from({ length: crowd }, (_, client) => 100 + client * 10);
-  const clients = stay.map((group) => {
+  const remaining = Array.from({ length: clientCount }, (_, client) => 100 + client * 10);
+  const clients = remaining.map((group) => {
     const controller = lab.newController();
-    return inTurn(
+    return inSequence(
       () => controller.join(group + 1_000),
       () => controller.join(group),
       () => controller.leave(group + 1_000),
     );
   });
   finishAll(lab, clients);
-  return stay;
+  return remaining;
 }
 
 function multiJoinConcurrently(lab: ShardLab): readonly number[] {
-  const stay = Array.from({ length: crowd }, (_, client) => 1_000 + client);
-  const clients = stay.map((group) => {
+  const remaining = Array.from({ length: clientCount }, (_, client) => 1_000 + client);
+  const clients = remaining.map((group) => {
     const controller = lab.newController();
     const [second, third] = [group + 1_000, group + 2_000];
-    return inTurn(
+    return inSequence(
       () => controller.join(group, second, third),
       () => controller.leave(second, third),
     );
   });
   finishAll(lab, clients);
-  return stay;
+  return remaining;
 }
 
-function* inTurn(...calls: readonly (() => Task<unknown>)[]): Task {
+function* inSequence(...calls: readonly (() => Task<unknown>)[]): Task {
   for (const call of calls) yield* call();
 }
 
@@ -219,11 +220,11 @@ function finishAll(lab: ShardLab, tasks: readonly Task[]): void {
 }
 
 /** Asserts that the plan has exactly these groups, and assigns all shards to them evenly. */
-function checkDivided(configuration: ShardConfiguration, ...numbers: readonly number[]): void {
+function checkAssignedTo(configuration: ShardConfiguration, ...numbers: readonly number[]): void {
   const inOrder = (groups: ShardGroups) =>
     JSON.stringify(Object.entries(groups).toSorted(([a], [b]) => (a < b ? -1 : 1)));
-  const found = inOrder(configuration.groups);
-  assertThat(found === inOrder(groupsOf(...numbers)), `these groups are there: ${found}`);
+  const actual = inOrder(configuration.groups);
+  assertThat(actual === inOrder(groupAddresses(...numbers)), `these groups are there: ${actual}`);
   checkEven(configuration);
 }
 
@@ -235,17 +236,17 @@ function checkEven({ groups, ranges }: ShardConfiguration): void {
   const counts = shardsOfEach(ranges);
   const owned = names.map((name) => counts.get(name) ?? 0);
   const isEven = Math.max(...owned) - Math.min(...owned) <= 1;
-  const strangers = ranges.filter(({ group }) => !names.includes(group));
-  assertThat(isEven && strangers.length === 0, `${names.join()} have ${owned.join()} shards`);
-  const isWhole = ranges.every(({ first }, i) => first === (ranges[i - 1]?.last ?? -1) + 1);
-  assertThat(isWhole, 'a shard has no owner, or two');
+  const unknownOwners = ranges.filter(({ group }) => !names.includes(group));
+  assertThat(isEven && unknownOwners.length === 0, `${names.join()} have ${owned.join()} shards`);
+  const isContiguous = ranges.every(({ first }, i) => first === (ranges[i - 1]?.last ?? -1) + 1);
+  assertThat(isContiguous, 'a shard has no owner, or two');
 }
 
 /**
  * Asserts that a change moves shards only to joining groups or from leaving ones. Returns the
  * number of moved shards.
  */
-function checkFewMove(
+function checkMinimalTransfer(
   lab: ShardLab,
   controller: LabController,
   change: Task<ShardConfiguration>,
@@ -254,20 +255,30 @@ function checkFewMove(
   const after = lab.finish(change);
   checkEven(after);
   let count = 0;
-  for (const was of before.ranges) {
-    for (const is of after.ranges) {
-      const [first, last] = [Math.max(was.first, is.first), Math.min(was.last, is.last)];
-      if (first > last || was.group === is.group) continue;
-      const isDue =
-        !Object.hasOwn(before.groups, is.group) || !Object.hasOwn(after.groups, was.group);
-      assertThat(isDue, `shard ${first} moves needlessly from ${was.group} to ${is.group}`);
+  for (const oldRange of before.ranges) {
+    for (const newRange of after.ranges) {
+      const [first, last] = [
+        Math.max(oldRange.first, newRange.first),
+        Math.min(oldRange.last, newRange.last),
+      ];
+      if (first > last || oldRange.group === newRange.group) continue;
+      const isNecessary =
+        !Object.hasOwn(before.groups, newRange.group) ||
+        !Object.hasOwn(after.groups, oldRange.group);
+      assertThat(
+        isNecessary,
+        `shard ${first} moves needlessly from ${oldRange.group} to ${newRange.group}`,
+      );
       count += last - first + 1;
     }
   }
   return count;
 }
 
-function checkSame(one: ShardConfiguration, other: ShardConfiguration): void {
-  const [is, was] = [JSON.stringify(one), JSON.stringify(other)];
-  assertThat(is === was, `configuration ${other.number} was ${was}, and is ${is}`);
+function checkSame(configuration: ShardConfiguration, expected: ShardConfiguration): void {
+  const [actualJson, expectedJson] = [JSON.stringify(configuration), JSON.stringify(expected)];
+  assertThat(
+    actualJson === expectedJson,
+    `configuration ${expected.number} was ${expectedJson}, and is ${actualJson}`,
+  );
 }

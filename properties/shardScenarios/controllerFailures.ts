@@ -2,20 +2,20 @@
 import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
-import { groupsOf, nameOf } from './lab/groupNames.js';
+import { groupAddresses, groupName } from './lab/groupNames.js';
 import type { ShardLab } from './lab/shardLab.js';
-import { workTogether } from './lab/workTogether.js';
-import { begin, changeEveryMs, sixtyKeys } from './manyGroups.js';
+import { startWorkload } from './lab/workTogether.js';
+import { changeEveryMs, setUpStore, sixtyKeys } from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** A change completes only when every group has its shards, so not while one of them is down. */
-export const joinLeave: ShardScenario = {
+export const joinLeaveWhileDown: ShardScenario = {
   row: '5B1',
   name: 'JoinLeave',
   planner: 'first group',
   groups: 2,
   run(lab) {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     for (const [change, group] of [
       [() => lab.plan.join(1), 1],
       [() => lab.plan.leave(1), 1],
@@ -42,15 +42,23 @@ export const recoverController: ShardScenario = {
   planner: 'first group',
   groups: 2,
   run(lab) {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     for (let round = 0; round < 5; round++) changeWithoutLeader(lab);
     texts.check();
     clerks.history.check();
   },
 };
 
-export const concurrentControllers = concurrent('5C1', 'ConcurrentReliable', false);
-export const concurrentControllersUnreliable = concurrent('5C2', 'ConcurrentUnreliable', true);
+export const concurrentControllers = concurrentControllersScenario(
+  '5C1',
+  'ConcurrentReliable',
+  false,
+);
+export const concurrentControllersUnreliable = concurrentControllersScenario(
+  '5C2',
+  'ConcurrentUnreliable',
+  true,
+);
 
 /** A deposed controller's uncommitted change has no effect when it returns. */
 export const partitionControllerJoin: ShardScenario = {
@@ -58,19 +66,19 @@ export const partitionControllerJoin: ShardScenario = {
   name: 'PartitionControllerJoin',
   planner: 'first group',
   run(lab) {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     lab.plan.join(1);
-    const old = lab.controller.checkOneLeader();
-    lab.controller.disconnect(old);
-    const late = lab.planning.commandOf({ type: 'join', groups: groupsOf(2) });
-    lab.controller.mustStart(old, late);
+    const oldLeader = lab.controller.checkOneLeader();
+    lab.controller.disconnect(oldLeader);
+    const staleCommand = lab.planning.commandOf({ type: 'join', groups: groupAddresses(2) });
+    lab.controller.mustStart(oldLeader, staleCommand);
     lab.plan.leave(1);
-    lab.controller.connect(old);
+    lab.controller.connect(oldLeader);
     lab.sleep(2 * electionMs);
     lab.plan.refresh();
     const { latest } = lab.plan;
     assertThat(
-      Object.keys(latest.groups).join() === nameOf(0),
+      Object.keys(latest.groups).join() === groupName(0),
       'the change of a deposed controller took effect',
     );
     lab.plan.settle();
@@ -81,16 +89,28 @@ export const partitionControllerJoin: ShardScenario = {
 };
 
 export const partitionRecovery = [
-  recovery('5C4', 'PartitionRecoveryReliableNoClerk', { rounds: 5, unreliable: false }),
-  recovery('5C5', 'PartitionRecoveryUnreliableNoClerk', { rounds: 3, unreliable: true }),
-  recovery('5C6', 'PartitionRecoveryReliableClerks', { rounds: 5, unreliable: false, clerks: 5 }),
-  recovery('5C7', 'PartitionRecoveryUnreliableClerks', { rounds: 3, unreliable: true, clerks: 5 }),
+  recoveryScenario('5C4', 'PartitionRecoveryReliableNoClerk', { rounds: 5, unreliable: false }),
+  recoveryScenario('5C5', 'PartitionRecoveryUnreliableNoClerk', { rounds: 3, unreliable: true }),
+  recoveryScenario('5C6', 'PartitionRecoveryReliableClerks', {
+    rounds: 5,
+    unreliable: false,
+    clerks: 5,
+  }),
+  recoveryScenario('5C7', 'PartitionRecoveryUnreliableClerks', {
+    rounds: 3,
+    unreliable: true,
+    clerks: 5,
+  }),
 ];
 
 /** Four controller clients each add and remove their own group for two seconds. */
-function concurrent(row: string, name: string, unreliable: boolean): ShardScenario {
+function concurrentControllersScenario(
+  row: string,
+  name: string,
+  unreliable: boolean,
+): ShardScenario {
   const run = (lab: ShardLab) => {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     const untilMs = lab.nowMs + 2_000;
     const changing = function* (group: number): Task {
       const controller = lab.newController();
@@ -113,7 +133,7 @@ function concurrent(row: string, name: string, unreliable: boolean): ShardScenar
   return { row, name, groups: 5, unreliable, planner: 'first group', run };
 }
 
-interface Recovery {
+interface RecoveryOptions {
   readonly rounds: number;
   readonly unreliable: boolean;
   /** The number of clients that access random keys for a minute meanwhile. */
@@ -121,12 +141,12 @@ interface Recovery {
 }
 
 /** The controller's leader is repeatedly partitioned during changes, and then reconnected. */
-function recovery(row: string, name: string, options: Recovery): ShardScenario {
+function recoveryScenario(row: string, name: string, options: RecoveryOptions): ShardScenario {
   const { rounds, unreliable, clerks: count = 0 } = options;
   const run = (lab: ShardLab) => {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     const untilMs = lab.nowMs + (count === 0 ? 0 : 60_000);
-    const work = workTogether(lab, clerks, { count, keys: sixtyKeys });
+    const work = startWorkload(lab, clerks, { count, keys: sixtyKeys });
     for (let round = 0; round < rounds; round++) changeWithoutLeader(lab);
     lab.sleep(Math.max(0, untilMs - lab.nowMs));
     work.end();
@@ -138,10 +158,10 @@ function recovery(row: string, name: string, options: Recovery): ShardScenario {
 
 /** Adds or removes the second group while the controller's leader is partitioned. */
 function changeWithoutLeader(lab: ShardLab): void {
-  const isThere = Object.keys(lab.plan.latest.groups).length === 2;
+  const hasJoined = Object.keys(lab.plan.latest.groups).length === 2;
   const { number } = lab.plan.latest;
   const leader = lab.controller.checkOneLeader();
-  const changing = lab.spawn(isThere ? lab.plan.leaving(1) : lab.plan.joining(1));
+  const changing = lab.spawn(hasJoined ? lab.plan.leaving(1) : lab.plan.joining(1));
   lab.sleep(lab.draw(10));
   lab.controller.disconnect(leader);
   lab.join([changing], 10_000);
@@ -150,7 +170,7 @@ function changeWithoutLeader(lab: ShardLab): void {
   const { latest } = lab.plan;
   assertThat(latest.number > number, `configuration ${latest.number} follows ${number}`);
   const names = Object.keys(latest.groups);
-  assertThat(names.length === (isThere ? 1 : 2), `after the change there are ${names.join()}`);
+  assertThat(names.length === (hasJoined ? 1 : 2), `after the change there are ${names.join()}`);
   lab.controller.connect(leader);
   lab.controller.checkOneLeader();
 }

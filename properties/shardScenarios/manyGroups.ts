@@ -5,15 +5,15 @@ import type { Task } from '../../sim/scenarios/lab/task.js';
 import { slotOf } from './lab/evenKeys.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';
-import { Texts } from './lab/texts.js';
-import { workTogether } from './lab/workTogether.js';
+import { ExpectedValues } from './lab/texts.js';
+import { startWorkload } from './lab/workTogether.js';
 import type { ShardScenario } from './shardScenario.js';
 
 export const sixtyKeys = Array.from({ length: 60 }, (_, number) => String(number));
 /** The pause between two plan changes, in ms. */
 export const changeEveryMs = 200;
-const newcomers = [1, 2, 3, 4, 5, 6, 7, 8];
-const many = 1 + newcomers.length;
+const newGroups = [1, 2, 3, 4, 5, 6, 7, 8];
+const groupCount = 1 + newGroups.length;
 
 /** The first configuration assigns all shards to the first group. */
 export const initQuery: ShardScenario = {
@@ -34,7 +34,7 @@ export const staticOneGroup: ShardScenario = {
   name: 'StaticOneShardGroup',
   groups: 1,
   run(lab) {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     const [group] = lab.groups;
     group!.crash(group!.checkOneLeader());
     texts.check();
@@ -49,7 +49,7 @@ export const joinBasic: ShardScenario = {
   planner: 'first group',
   groups: 2,
   run(lab) {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     const before = lab.plan.latest.number;
     lab.plan.join(1);
     const { number, groups } = lab.plan.latest;
@@ -61,7 +61,7 @@ export const joinBasic: ShardScenario = {
       const served = texts.keys.filter((key) => lab.plan.ownerOf(slotOf(key)) !== group).length;
       lab.crash(group);
       const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
-      const count = lab.countOver(reading);
+      const count = lab.countFinished(reading);
       assertThat(0 < served && served < 60, `one of two groups has ${served} of 60 keys`);
       assertThat(count === served, `${count} keys were read, and ${served} are there`);
       lab.restart(group);
@@ -79,7 +79,7 @@ export const deleteBasic: ShardScenario = {
   groups: 2,
   limit: 1,
   run(lab) {
-    const { texts, clerks } = begin(lab, 1_000);
+    const { texts, clerks } = setUpStore(lab, 1_000);
     const before = lab.snapshotBytes;
     lab.plan.join(1);
     lab.plan.settle();
@@ -97,12 +97,12 @@ export const joinLeaveBasic: ShardScenario = {
   name: 'JoinLeaveBasic',
   groups: 2,
   run(lab) {
-    const { texts, clerks } = begin(lab);
-    for (const [newcomer, leaver] of [
+    const { texts, clerks } = setUpStore(lab);
+    for (const [joiner, leaver] of [
       [1, 0],
       [0, 1],
     ] as const) {
-      lab.plan.join(newcomer);
+      lab.plan.join(joiner);
       texts.append(5);
       lab.plan.leave(leaver);
       texts.append(5);
@@ -124,7 +124,7 @@ export const shutdown: ShardScenario = {
   name: 'Shutdown',
   planner: 'first group',
   run(lab) {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     joinAll(lab, [1, 2]);
     texts.append(5);
     lab.crash(0, 1, 2);
@@ -142,7 +142,7 @@ export const progressShutdown: ShardScenario = {
   planner: 'first group',
   groups: 5,
   run(lab) {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     joinAll(lab, [1, 2, 3, 4]);
     lab.plan.settle();
     texts.check();
@@ -161,19 +161,19 @@ export const progressJoin: ShardScenario = {
   name: 'ProgressJoin',
   planner: 'first group',
   run(lab) {
-    const { texts, clerks } = begin(lab);
+    const { texts, clerks } = setUpStore(lab);
     lab.plan.join(1);
     lab.plan.settle();
     const before = lab.plan.latest;
     const over = { isOver: false };
     const reads = { count: 0 };
-    const stays = (key: string) =>
+    const isUnmoved = (key: string) =>
       lab.plan.ownerOf(slotOf(key)) === lab.plan.ownerOf(slotOf(key), before);
     const read = function* (): Task {
       const clerk = clerks.clerk();
-      for (let at = 0; !over.isOver; at++) {
-        const key = texts.keys[at % texts.keys.length]!;
-        if (stays(key)) {
+      for (let index = 0; !over.isOver; index++) {
+        const key = texts.keys[index % texts.keys.length]!;
+        if (isUnmoved(key)) {
           yield* texts.checking(key, clerk);
           reads.count++;
         } else yield 1;
@@ -202,10 +202,10 @@ export const manyClerks = withClerks('5A13', 'ManyConcurrentClerkReliable', 10, 
 export const manyClerksUnreliable = withClerks('5A14', 'ManyConcurrentClerkUnreliable', 10, true);
 
 /** Sets up a scenario: the first group owns all shards, and all keys are written. */
-export function begin(lab: ShardLab, length = 5) {
+export function setUpStore(lab: ShardLab, length = 5) {
   if (lab.controller !== lab.groups[0]) lab.plan.join(0);
   const clerks = new ShardClerks(lab);
-  const texts = new Texts(lab, clerks, sixtyKeys);
+  const texts = new ExpectedValues(lab, clerks, sixtyKeys);
   texts.write(length);
   return { texts, clerks };
 }
@@ -227,30 +227,30 @@ function leaveAll(lab: ShardLab, groups: readonly number[]): void {
 /** Eight groups join one after another, and then leave. */
 function manyChanges(row: string, name: string, unreliable: boolean): ShardScenario {
   const run = (lab: ShardLab) => {
-    const { texts, clerks } = begin(lab);
-    joinAll(lab, newcomers);
+    const { texts, clerks } = setUpStore(lab);
+    joinAll(lab, newGroups);
     texts.append(5);
-    leaveAll(lab, newcomers);
+    leaveAll(lab, newGroups);
     texts.append(5);
     lab.plan.settle();
-    lab.crash(...newcomers);
+    lab.crash(...newGroups);
     texts.check();
     clerks.history.check();
   };
-  return { row, name, groups: many, unreliable, planner: 'first group', run };
+  return { row, name, groups: groupCount, unreliable, planner: 'first group', run };
 }
 
 /** Clients access random keys for twenty seconds, while eight groups join and leave. */
 function withClerks(row: string, name: string, count: number, unreliable: boolean): ShardScenario {
   const run = (lab: ShardLab) => {
-    const { clerks } = begin(lab);
+    const { clerks } = setUpStore(lab);
     const untilMs = lab.nowMs + 20_000;
-    const work = workTogether(lab, clerks, { count, keys: sixtyKeys });
-    joinAll(lab, newcomers);
-    leaveAll(lab, newcomers);
+    const work = startWorkload(lab, clerks, { count, keys: sixtyKeys });
+    joinAll(lab, newGroups);
+    leaveAll(lab, newGroups);
     lab.sleep(untilMs - lab.nowMs);
     work.end();
     clerks.history.check(true);
   };
-  return { row, name, groups: many, unreliable, planner: 'first group', run };
+  return { row, name, groups: groupCount, unreliable, planner: 'first group', run };
 }

@@ -2,7 +2,7 @@
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys } from './lab/evenKeys.js';
 import { ShardClerks } from './lab/shardClerks.js';
-import { Texts } from './lab/texts.js';
+import { ExpectedValues } from './lab/texts.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** When a group is down, only its own keys are unavailable. */
@@ -15,12 +15,12 @@ export const staticShards: ShardScenario = {
     lab.plan.join(1);
     lab.plan.settle();
     const clerks = new ShardClerks(lab);
-    const texts = new Texts(lab, clerks, evenKeys(10));
+    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
     texts.write(20);
     texts.check();
     lab.crash(1);
     const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
-    const count = lab.countOver(reading);
+    const count = lab.countFinished(reading);
     assertThat(count === 5, `${count} of 10 keys were read, with one of two groups`);
     lab.checkSnapshots(false);
     lab.restart(1);
@@ -39,10 +39,10 @@ export const rejection: ShardScenario = {
     lab.plan.join(1);
     lab.plan.settle();
     const clerks = new ShardClerks(lab);
-    const texts = new Texts(lab, clerks, evenKeys(10));
+    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
     texts.write(20);
-    const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.stubborn(0))));
-    const count = lab.countOver(reading);
+    const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.pinnedClerk(0))));
+    const count = lab.countFinished(reading);
     assertThat(count === 5, `a group of two has answered for ${count} of 10 keys`);
     texts.check();
   },

@@ -4,24 +4,24 @@
  */
 import type { Office } from '../../actors/applying/office.js';
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
-import { PromptPromise } from '../../sim/groups/promptPromise.js';
+import { SyncPromise } from '../../sim/groups/promptPromise.js';
 
 export type Machine = StateMachine<unknown, unknown, unknown, unknown>;
 
 /** Creates a group's state machine, which reaches other groups through `execute`. */
 export type MakeMachine = (
   group: string,
-  execute: (to: string, command: unknown) => PromptPromise<unknown>,
+  execute: (to: string, command: unknown) => SyncPromise<unknown>,
 ) => Machine;
 
 /** A command that a leader has sent to another group, or proposed to its own. */
-export interface Ask {
+export interface LeaderRequest {
   readonly to: string;
   readonly command: unknown;
 }
 
 /** An input to a leader. */
-export type News =
+export type LeaderInput =
   /** The leader's group has applied a command. */
   | { readonly type: 'applied'; readonly command: unknown; readonly index: number }
   /** The response to the leader's request with index `ask`. Without `answer`, it was lost. */
@@ -29,18 +29,18 @@ export type News =
   | { readonly type: 'woken' };
 
 /** A leader's initial snapshot, and all its inputs since its election. */
-export interface DriverHistory {
+export interface LeaderHistory {
   readonly group: string;
   readonly term: number;
   /** The snapshot's bytes, one per character. */
   readonly snapshot: string;
-  readonly news: readonly News[];
+  readonly news: readonly LeaderInput[];
 }
 
 /** A leader's state after its inputs. */
-export interface DriverState {
+export interface LeaderState {
   /** All requests that it has sent, in order. */
-  readonly asks: readonly Ask[];
+  readonly asks: readonly LeaderRequest[];
   /** The indexes of the requests that await a response. */
   readonly open: readonly number[];
   readonly isResting: boolean;
@@ -49,71 +49,71 @@ export interface DriverState {
 }
 
 /** Replays a leader's history. */
-export function driverAfter(history: DriverHistory, make: MakeMachine): DriverState {
-  const life = new Life(history, make);
-  for (const one of history.news) life.tell(one);
-  return life.state;
+export function replayLeader(history: LeaderHistory, make: MakeMachine): LeaderState {
+  const leader = new LeaderReplay(history, make);
+  for (const input of history.news) leader.deliver(input);
+  return leader.state;
 }
 
 /** The constant time of the model, in ms. Moves do not depend on time. */
-export const at = 1;
+export const fixedTimeMs = 1;
 
-class Life {
+class LeaderReplay {
   readonly #machine: Machine;
   readonly #group: string;
-  readonly #asks: Ask[] = [];
-  readonly #open = new Map<number, (answer: unknown) => void>();
+  readonly #requests: LeaderRequest[] = [];
+  readonly #pending = new Map<number, (answer: unknown) => void>();
   readonly #deferred: (() => void)[] = [];
   #timers: (() => void)[] = [];
 
-  constructor({ group, term, snapshot }: DriverHistory, make: MakeMachine) {
+  constructor({ group, term, snapshot }: LeaderHistory, make: MakeMachine) {
     this.#group = group;
     this.#machine = make(
       group,
       (to, command) =>
-        new PromptPromise((resolve, reject) =>
-          this.#ask({ to, command }, (answer) =>
+        new SyncPromise((resolve, reject) =>
+          this.#send({ to, command }, (answer) =>
             answer === undefined ? reject(new Error('no answer')) : resolve(answer),
           ),
         ),
     );
-    openedAt(this.#machine, snapshot);
-    this.#machine.lead!(this.#office(term));
-    this.#settle();
+    restoreFrom(this.#machine, snapshot);
+    this.#machine.lead!(this.#leaderContext(term));
+    this.#runDeferred();
   }
 
-  get state(): DriverState {
-    const [asks, open] = [this.#asks, [...this.#open.keys()]];
+  get state(): LeaderState {
+    const [asks, open] = [this.#requests, [...this.#pending.keys()]];
     const snapshot = snapshotOf(this.#machine);
     return { asks, open, isResting: this.#timers.length > 0, snapshot };
   }
 
-  tell(news: News): void {
-    if (news.type === 'applied') {
-      this.#machine.apply(news.command, entryAt(news.index));
-    } else if (news.type === 'answered') {
-      const hear = this.#open.get(news.ask)!;
-      this.#open.delete(news.ask);
-      hear(news.answer);
+  deliver(input: LeaderInput): void {
+    if (input.type === 'applied') {
+      this.#machine.apply(input.command, entryAt(input.index));
+    } else if (input.type === 'answered') {
+      const onResponse = this.#pending.get(input.ask)!;
+      this.#pending.delete(input.ask);
+      onResponse(input.answer);
     } else for (const run of this.#timers.splice(0)) run();
-    this.#settle();
+    this.#runDeferred();
   }
 
-  #ask(ask: Ask, hear: (answer: unknown) => void): void {
-    this.#open.set(this.#asks.length, hear);
-    this.#asks.push(ask);
+  #send(request: LeaderRequest, onResponse: (answer: unknown) => void): void {
+    this.#pending.set(this.#requests.length, onResponse);
+    this.#requests.push(request);
   }
 
-  #settle(): void {
+  #runDeferred(): void {
     for (let run = this.#deferred.shift(); run !== undefined; run = this.#deferred.shift()) run();
   }
 
-  #office(term: number): Office<unknown> {
+  #leaderContext(term: number): Office<unknown> {
     return {
       term,
       clock: {
-        monotonicMs: () => at,
-        wallMs: () => at,
+        monotonicMs: () => fixedTimeMs,
+        wallMs: () => fixedTimeMs,
         defer: (run) => void this.#deferred.push(run),
         schedule: (_ms, run) => {
           this.#timers.push(run);
@@ -123,13 +123,13 @@ class Life {
         },
       },
       propose: (command, ended = () => {}) =>
-        this.#ask({ to: this.#group, command }, (answer) => ended(answer !== undefined)),
+        this.#send({ to: this.#group, command }, (answer) => ended(answer !== undefined)),
     };
   }
 }
 
 export function entryAt(index: number) {
-  return { index, term: 1, at, random: () => 0 };
+  return { index, term: 1, at: fixedTimeMs, random: () => 0 };
 }
 
 /** Returns a machine's snapshot as a string, one byte per character. */
@@ -138,7 +138,7 @@ export function snapshotOf(machine: Machine): string {
 }
 
 /** Restores a machine from such a string. */
-export function openedAt(machine: Machine, snapshot: string): Machine {
+export function restoreFrom(machine: Machine, snapshot: string): Machine {
   machine.restore([Uint8Array.from(snapshot, (letter) => letter.charCodeAt(0))]);
   return machine;
 }

@@ -2,11 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import { sampleOf } from '../support/extent.js';
 import type { MakeMachine } from './driver.fixture.js';
-import { type EveryOrderOptions, exploreMoves } from './everyOrder.fixture.js';
+import { type ExploreOptions, exploreMoves } from './everyOrder.fixture.js';
 import { shardedText } from './shardedText.fixture.js';
 
 /** Each case has a minimum state count, so that a shrinking search is noticed. */
-const extents: readonly (readonly [EveryOrderOptions, worldsMin: number])[] = [
+const cases: readonly (readonly [ExploreOptions, worldsMin: number])[] = [
   [{ moves: ['ab'], leaders: 1, losses: 2 }, 300],
   [{ moves: ['ab'], leaders: 2, losses: 1 }, 12_000],
   [{ moves: ['ab'], leaders: 3, losses: 0 }, 12_000],
@@ -16,7 +16,7 @@ const extents: readonly (readonly [EveryOrderOptions, worldsMin: number])[] = [
 ];
 
 describe('a shard that moves', () => {
-  it.each(sampleOf(extents, 2))(
+  it.each(sampleOf(cases, 2))(
     'has one owner, loses nothing, and is served again: %j',
     (options, worldsMin) => {
       const { worlds, wrong, trace } = exploreMoves(options);
@@ -41,9 +41,9 @@ describe('a shard that moves', () => {
     ],
   ];
 
-  it.each(mutants)('breaks if %s', (_, make, wrong) => {
-    const found = exploreMoves({ moves: ['ab'], make });
-    expect(found.wrong).toBe(wrong);
-    expect(found.trace.length).toBeGreaterThan(0);
+  it.each(mutants)('breaks if %s', (_, createMachine, wrong) => {
+    const result = exploreMoves({ moves: ['ab'], make: createMachine });
+    expect(result.wrong).toBe(wrong);
+    expect(result.trace.length).toBeGreaterThan(0);
   });
 });

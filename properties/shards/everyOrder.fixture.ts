@@ -5,12 +5,18 @@
  * from a snapshot for each entry, which models a crash between any two entries.
  */
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
-import { entryAt, type Machine, type MakeMachine, openedAt, snapshotOf } from './driver.fixture.js';
-import { Leaders } from './leaders.fixture.js';
-import { Numbered } from './numbered.fixture.js';
+import {
+  entryAt,
+  type Machine,
+  type MakeMachine,
+  restoreFrom,
+  snapshotOf,
+} from './driver.fixture.js';
+import { LeaderStates } from './leaders.fixture.js';
+import { ValueInterner } from './numbered.fixture.js';
 import { shardedText } from './shardedText.fixture.js';
 
-export interface EveryOrderOptions {
+export interface ExploreOptions {
   /** The moves, in any order. `ab` moves the shard from group `a`, its first owner, to `b`. */
   readonly moves: readonly string[];
   /** The number of successive leaders of each source group. Default: 2. */
@@ -23,7 +29,7 @@ export interface EveryOrderOptions {
   readonly make?: MakeMachine;
 }
 
-export interface Explored {
+export interface ExplorationResult {
   readonly worlds: number;
   /** The violated invariant, if any. */
   readonly wrong: string | undefined;
@@ -49,55 +55,55 @@ interface World {
 type Step = readonly [label: string, next: World];
 
 /** Explores every interleaving, and stops at the first violation. */
-export function exploreMoves(options: EveryOrderOptions): Explored {
+export function exploreMoves(options: ExploreOptions): ExplorationResult {
   const explorer = new Explorer(options);
   const first = explorer.start();
-  const seen = new Map([[JSON.stringify(first), 0]]);
+  const stateIds = new Map([[JSON.stringify(first), 0]]);
   const worlds: World[] = [first];
-  const cameBy: { readonly from: number; readonly label: string }[] = [{ from: -1, label: '' }];
-  const comesFrom: number[][] = [[]];
+  const parents: { readonly from: number; readonly label: string }[] = [{ from: -1, label: '' }];
+  const predecessors: number[][] = [[]];
   const serving: number[] = [];
-  const traceTo = (at: number): string[] => {
-    const { from, label } = cameBy[at]!;
+  const traceTo = (stateId: number): string[] => {
+    const { from, label } = parents[stateId]!;
     return from < 0 ? [] : [...traceTo(from), label];
   };
-  for (let at = 0; at < worlds.length; at++) {
-    const world = worlds[at]!;
-    const wrong = explorer.flawOf(world);
-    if (wrong !== undefined) return { worlds: worlds.length, wrong, trace: traceTo(at) };
-    if (explorer.served(world).length > 0) serving.push(at);
+  for (let stateId = 0; stateId < worlds.length; stateId++) {
+    const world = worlds[stateId]!;
+    const wrong = explorer.findViolation(world);
+    if (wrong !== undefined) return { worlds: worlds.length, wrong, trace: traceTo(stateId) };
+    if (explorer.served(world).length > 0) serving.push(stateId);
     for (const [label, next] of explorer.successors(world)) {
-      const name = JSON.stringify(next);
-      const known = seen.get(name);
-      if (known !== undefined) comesFrom[known]!.push(at);
+      const key = JSON.stringify(next);
+      const knownId = stateIds.get(key);
+      if (knownId !== undefined) predecessors[knownId]!.push(stateId);
       else {
-        seen.set(name, worlds.length);
-        comesFrom.push([at]);
-        cameBy.push({ from: at, label });
+        stateIds.set(key, worlds.length);
+        predecessors.push([stateId]);
+        parents.push({ from: stateId, label });
         worlds.push(next);
       }
     }
   }
-  const stuck = firstStuck(comesFrom, serving);
+  const stuck = firstStuck(predecessors, serving);
   if (stuck === undefined) return { worlds: worlds.length, wrong: undefined, trace: [] };
   return { worlds: worlds.length, wrong: 'no group will ever serve it', trace: traceTo(stuck) };
 }
 
 /** Returns the first state from which no state with a serving group is reachable. */
 function firstStuck(
-  comesFrom: readonly (readonly number[])[],
+  predecessors: readonly (readonly number[])[],
   serving: readonly number[],
 ): number | undefined {
-  const free = new Set(serving);
+  const canReachServing = new Set(serving);
   const work = [...serving];
-  for (let at = work.pop(); at !== undefined; at = work.pop()) {
-    for (const before of comesFrom[at]!) {
-      if (free.has(before)) continue;
-      free.add(before);
+  for (let stateId = work.pop(); stateId !== undefined; stateId = work.pop()) {
+    for (const before of predecessors[stateId]!) {
+      if (canReachServing.has(before)) continue;
+      canReachServing.add(before);
       work.push(before);
     }
   }
-  const stuck = comesFrom.findIndex((_, at) => !free.has(at));
+  const stuck = predecessors.findIndex((_, stateId) => !canReachServing.has(stateId));
   return stuck < 0 ? undefined : stuck;
 }
 
@@ -108,36 +114,36 @@ interface Applied {
 }
 
 class Explorer {
-  readonly #options: Required<EveryOrderOptions>;
+  readonly #options: Required<ExploreOptions>;
   readonly #names: readonly string[];
-  readonly #states = new Numbered<string>();
-  readonly #answers = new Numbered<unknown>();
-  readonly #leaders: Leaders;
+  readonly #states = new ValueInterner<string>();
+  readonly #answers = new ValueInterner<unknown>();
+  readonly #leaders: LeaderStates;
   readonly #applied = new Map<string, Applied>();
   /** Memoizes the shard's text for each group state. Undefined if the shard is not served. */
   readonly #read = new Map<number, string | undefined>();
 
-  constructor(options: EveryOrderOptions) {
+  constructor(options: ExploreOptions) {
     const { leaders = 2, losses = 1, writes = 1, make = shardedText, moves } = options;
     this.#options = { leaders, losses, writes, make, moves };
     this.#names = [...new Set(moves.join(''))].sort();
-    this.#leaders = new Leaders(make, losses);
+    this.#leaders = new LeaderStates(make, losses);
   }
 
   start(): World {
     const { moves } = this.#options;
-    const groups = this.#names.map((name) => this.#states.of(snapshotOf(this.#machine(name))));
-    const givers = this.#names.filter((name) => moves.some((move) => move[0] === name));
-    const leaders = givers.map((name) => this.#elected(groups, name, 1));
+    const groups = this.#names.map((name) => this.#states.intern(snapshotOf(this.#machine(name))));
+    const sourceGroups = this.#names.filter((name) => moves.some((move) => move[0] === name));
+    const leaders = sourceGroups.map((name) => this.#elected(groups, name, 1));
     return { groups, leaders, gone: [], answers: [], due: moves, acknowledged: '' };
   }
 
   /** The shard's text in each group that serves it. */
   served({ groups }: World): string[] {
-    return groups.flatMap((state, place) => this.#readIn(state, place) ?? []);
+    return groups.flatMap((state, index) => this.#readShard(state, index) ?? []);
   }
 
-  flawOf(world: World): string | undefined {
+  findViolation(world: World): string | undefined {
     const [text, other] = this.served(world);
     if (other !== undefined) return 'two groups serve it';
     if (text === undefined || text === world.acknowledged) return undefined;
@@ -151,29 +157,34 @@ class Explorer {
     for (const order of orders) {
       const { to, command } = this.#leaders.orders.get(order);
       const [next, answer] = this.#apply(world, to, command);
-      const isNew = !world.answers.some(([known, given]) => known === order && given === answer);
+      const isNew = !world.answers.some(
+        ([known, knownAnswer]) => known === order && knownAnswer === answer,
+      );
       const answers = isNew ? [...next.answers, [order, answer] as const] : next.answers;
-      yield [`${to} applies ${wordsOf(command)}`, this.#tidied({ ...next, answers })];
+      yield [
+        `${to} applies ${describeCommand(command)}`,
+        this.#pruneResponses({ ...next, answers }),
+      ];
     }
-    for (const place of world.leaders.keys()) {
-      if (!world.gone.includes(place)) yield* this.#led(world, place);
+    for (const index of world.leaders.keys()) {
+      if (!world.gone.includes(index)) yield* this.#leaderSteps(world, index);
     }
   }
 
   *#moves(world: World): Generator<Step> {
-    for (const [place, [from = '', to = '']] of world.due.entries()) {
+    for (const [index, [from = '', to = '']] of world.due.entries()) {
       const order = jsonShardCodec.order({ order: 'begin', first: 0, last: 0, to });
       const [next] = this.#apply(world, from, order);
       if (next === world) continue;
-      yield [`${from} begins to give to ${to}`, { ...next, due: world.due.toSpliced(place, 1) }];
+      yield [`${from} begins to give to ${to}`, { ...next, due: world.due.toSpliced(index, 1) }];
     }
   }
 
   *#clients(world: World): Generator<Step> {
     const { acknowledged, groups } = world;
     const letter = 'xyz'[acknowledged.length]!;
-    for (const [place, name] of this.#names.entries()) {
-      const isServed = this.#readIn(groups[place]!, place) !== undefined;
+    for (const [index, name] of this.#names.entries()) {
+      const isServed = this.#readShard(groups[index]!, index) !== undefined;
       if (!isServed || acknowledged.length >= this.#options.writes) continue;
       const [next] = this.#apply(world, name, letter);
       yield [`${name} appends ${letter}`, { ...next, acknowledged: acknowledged + letter }];
@@ -181,37 +192,45 @@ class Explorer {
   }
 
   /** Yields the steps of one leader: its possible inputs, and the election of a successor. */
-  *#led(world: World, place: number): Generator<Step> {
-    const number = world.leaders[place]!;
-    const { group, term, open, isResting, mayLose } = this.#leaders.get(number);
-    const who = `leader ${term} of ${group}`;
-    const told = (next: number) =>
-      this.#tidied({ ...world, leaders: world.leaders.with(place, next) });
+  *#leaderSteps(world: World, index: number): Generator<Step> {
+    const leaderId = world.leaders[index]!;
+    const { group, term, open, isResting, mayLose } = this.#leaders.get(leaderId);
+    const label = `leader ${term} of ${group}`;
+    const withLeader = (next: number) =>
+      this.#pruneResponses({ ...world, leaders: world.leaders.with(index, next) });
     for (const { ask, order } of open) {
       for (const [known, answer] of world.answers) {
         // The leader's own group responds by applying the entry.
         if (known !== order || this.#leaders.orders.get(order).to === group) continue;
-        const heard = this.#answers.get(answer);
-        const next = this.#leaders.told(number, { type: 'answered', ask, answer: heard });
-        yield [`${who} receives ${JSON.stringify(heard)}`, told(next)];
+        const response = this.#answers.get(answer);
+        const next = this.#leaders.afterInput(leaderId, {
+          type: 'answered',
+          ask,
+          answer: response,
+        });
+        yield [`${label} receives ${JSON.stringify(response)}`, withLeader(next)];
       }
-      const lost = mayLose && this.#leaders.told(number, { type: 'answered', ask });
-      if (lost !== false) yield [`${who} loses a response`, told(lost)];
+      const lost = mayLose && this.#leaders.afterInput(leaderId, { type: 'answered', ask });
+      if (lost !== false) yield [`${label} loses a response`, withLeader(lost)];
     }
-    if (isResting) yield [`${who} wakes`, told(this.#leaders.told(number, { type: 'woken' }))];
-    const isLast = this.#leaderOf(world, group) === place;
+    if (isResting)
+      yield [`${label} wakes`, withLeader(this.#leaders.afterInput(leaderId, { type: 'woken' }))];
+    const isLast = this.#leaderOf(world, group) === index;
     if (!isLast || term >= this.#options.leaders) return;
     const leaders = [...world.leaders, this.#elected(world.groups, group, term + 1)];
     yield [`${group} elects leader ${term + 1}`, { ...world, leaders }];
-    const gone = [...world.gone, place];
-    yield [`${who} crashes, and another is elected`, this.#tidied({ ...world, leaders, gone })];
+    const gone = [...world.gone, index];
+    yield [
+      `${label} crashes, and another is elected`,
+      this.#pruneResponses({ ...world, leaders, gone }),
+    ];
   }
 
   /** Drops the responses that no leader is waiting for. */
-  #tidied(world: World): World {
-    const left = world.leaders.filter((_, place) => !world.gone.includes(place));
+  #pruneResponses(world: World): World {
+    const liveLeaders = world.leaders.filter((_, index) => !world.gone.includes(index));
     const open = new Set(
-      left.flatMap((leader) => this.#leaders.get(leader).open.map(({ order }) => order)),
+      liveLeaders.flatMap((leader) => this.#leaders.get(leader).open.map(({ order }) => order)),
     );
     const answers = world.answers.filter(([order]) => open.has(order));
     return { ...world, answers: answers.sort((a, b) => a[0] - b[0] || a[1] - b[1]) };
@@ -223,41 +242,44 @@ class Explorer {
 
   #elected(groups: readonly number[], group: string, term: number): number {
     const snapshot = this.#states.get(groups[this.#names.indexOf(group)]!);
-    return this.#leaders.after({ group, term, snapshot, news: [] });
+    return this.#leaders.afterHistory({ group, term, snapshot, news: [] });
   }
 
   /** Applies a command in a group and on its leader. Returns the same state if nothing changes. */
   #apply(world: World, name: string, command: unknown): readonly [World, answer: number] {
-    const place = this.#names.indexOf(name);
-    const state = world.groups[place]!;
+    const groupIndex = this.#names.indexOf(name);
+    const state = world.groups[groupIndex]!;
     // Only entries that begin a move need distinct indexes.
     const index = 1 + this.#options.moves.length - world.due.length;
-    const { state: next, answer } = this.#after(state, place, command, index);
+    const { state: next, answer } = this.#applyCached(state, groupIndex, command, index);
     if (next === state) return [world, answer];
-    const groups = world.groups.with(place, next);
+    const groups = world.groups.with(groupIndex, next);
     const leader = this.#leaderOf(world, name);
     if (leader < 0) return [{ ...world, groups }, answer];
     const news = { type: 'applied', command, index } as const;
-    const leaders = world.leaders.with(leader, this.#leaders.told(world.leaders[leader]!, news));
-    return [this.#tidied({ ...world, groups, leaders }), answer];
+    const leaders = world.leaders.with(
+      leader,
+      this.#leaders.afterInput(world.leaders[leader]!, news),
+    );
+    return [this.#pruneResponses({ ...world, groups, leaders }), answer];
   }
 
-  #after(state: number, place: number, command: unknown, index: number): Applied {
-    const key = `${state} ${place} ${index} ${JSON.stringify(command)}`;
+  #applyCached(state: number, groupIndex: number, command: unknown, index: number): Applied {
+    const key = `${state} ${groupIndex} ${index} ${JSON.stringify(command)}`;
     let applied = this.#applied.get(key);
     if (applied === undefined) {
-      const machine = this.#machine(this.#names[place]!, this.#states.get(state));
-      const answer = this.#answers.of(machine.apply(command, entryAt(index)));
-      applied = { state: this.#states.of(snapshotOf(machine)), answer };
+      const machine = this.#machine(this.#names[groupIndex]!, this.#states.get(state));
+      const answer = this.#answers.intern(machine.apply(command, entryAt(index)));
+      applied = { state: this.#states.intern(snapshotOf(machine)), answer };
       this.#applied.set(key, applied);
     }
     return applied;
   }
 
-  #readIn(state: number, place: number): string | undefined {
-    const key = state * this.#names.length + place;
+  #readShard(state: number, index: number): string | undefined {
+    const key = state * this.#names.length + index;
     if (!this.#read.has(key)) {
-      this.#read.set(key, textIn(this.#machine(this.#names[place]!, this.#states.get(state))));
+      this.#read.set(key, queryText(this.#machine(this.#names[index]!, this.#states.get(state))));
     }
     return this.#read.get(key);
   }
@@ -266,11 +288,11 @@ class Explorer {
     const machine = this.#options.make(name, () => {
       throw new Error('only leaders send requests');
     });
-    return snapshot === undefined ? machine : openedAt(machine, snapshot);
+    return snapshot === undefined ? machine : restoreFrom(machine, snapshot);
   }
 }
 
-function textIn(machine: Machine): string | undefined {
+function queryText(machine: Machine): string | undefined {
   try {
     return machine.query!(null) as string;
   } catch {
@@ -278,8 +300,8 @@ function textIn(machine: Machine): string | undefined {
   }
 }
 
-function wordsOf(command: unknown): string {
+function describeCommand(command: unknown): string {
   const order = jsonShardCodec.readOrder(command);
-  const { attempt = '', place = '' } = order as { attempt?: number; place?: number };
-  return [order!.order, attempt, place].join(' ').trim();
+  const { attempt = '', place: index = '' } = order as { attempt?: number; place?: number };
+  return [order!.order, attempt, index].join(' ').trim();
 }

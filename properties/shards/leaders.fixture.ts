@@ -1,18 +1,18 @@
 /** Interns and memoizes the states of leaders for the model checker of shard moves. */
 import {
-  type Ask,
-  type DriverHistory,
-  driverAfter,
+  type LeaderHistory,
+  type LeaderInput,
+  type LeaderRequest,
   type MakeMachine,
-  type News,
+  replayLeader,
 } from './driver.fixture.js';
-import { Numbered } from './numbered.fixture.js';
+import { ValueInterner } from './numbered.fixture.js';
 
 /** A leader's state, with one of the histories that lead to it. */
 interface Leader {
   readonly group: string;
   readonly term: number;
-  readonly history: DriverHistory;
+  readonly history: LeaderHistory;
   /** The interned ids of all commands that it has sent, sorted. */
   readonly orders: readonly number[];
   /** Its pending requests: the index of each, and the id of its command. */
@@ -22,30 +22,30 @@ interface Leader {
   readonly mayLose: boolean;
 }
 
-export class Leaders {
-  readonly orders = new Numbered<Ask>();
+export class LeaderStates {
+  readonly orders = new ValueInterner<LeaderRequest>();
   readonly #make: MakeMachine;
   readonly #lossesMax: number;
-  readonly #leaders = new Numbered<Leader>();
-  readonly #told = new Map<string, number>();
+  readonly #leaders = new ValueInterner<Leader>();
+  readonly #transitions = new Map<string, number>();
 
   constructor(make: MakeMachine, lossesMax: number) {
     this.#make = make;
     this.#lossesMax = lossesMax;
   }
 
-  get(number: number): Leader {
-    return this.#leaders.get(number);
+  get(leaderId: number): Leader {
+    return this.#leaders.get(leaderId);
   }
 
   /** Returns the leader's state after one more input. */
-  told(number: number, news: News): number {
-    const key = `${number} ${JSON.stringify(news)}`;
-    let next = this.#told.get(key);
+  afterInput(leaderId: number, news: LeaderInput): number {
+    const key = `${leaderId} ${JSON.stringify(news)}`;
+    let next = this.#transitions.get(key);
     if (next === undefined) {
-      const { history } = this.get(number);
-      next = this.after({ ...history, news: [...history.news, news] });
-      this.#told.set(key, next);
+      const { history } = this.get(leaderId);
+      next = this.afterHistory({ ...history, news: [...history.news, news] });
+      this.#transitions.set(key, next);
     }
     return next;
   }
@@ -54,19 +54,21 @@ export class Leaders {
    * Returns the leader state for a history. Two are equal if they have the same sent commands,
    * pending requests and snapshot, because a mover's last request reveals all its private state.
    */
-  after(history: DriverHistory): number {
+  afterHistory(history: LeaderHistory): number {
     const { group, term, news } = history;
-    const { asks, open, isResting, snapshot } = driverAfter(history, this.#make);
-    const numbers = asks.map((ask) => this.orders.of(ask));
-    const orders = [...new Set(numbers)].sort((a, b) => a - b);
-    const waiting = open.map((ask) => ({ ask, order: numbers[ask]! }));
-    const losses = news.filter((one) => one.type === 'answered' && one.answer === undefined).length;
+    const { asks, open, isResting, snapshot } = replayLeader(history, this.#make);
+    const commandIds = asks.map((ask) => this.orders.intern(ask));
+    const orders = [...new Set(commandIds)].sort((a, b) => a - b);
+    const waiting = open.map((ask) => ({ ask, order: commandIds[ask]! }));
+    const losses = news.filter(
+      (input) => input.type === 'answered' && input.answer === undefined,
+    ).length;
     const awaited = waiting.map(({ order }) => order);
-    const name = [group, term, snapshot, orders, awaited, isResting, losses, numbers.at(-1)];
+    const identity = [group, term, snapshot, orders, awaited, isResting, losses, commandIds.at(-1)];
     const mayLose = losses < this.#lossesMax;
-    return this.#leaders.of(
+    return this.#leaders.intern(
       { group, term, history, orders, open: waiting, isResting, mayLose },
-      JSON.stringify(name),
+      JSON.stringify(identity),
     );
   }
 }

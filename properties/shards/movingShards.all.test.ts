@@ -34,7 +34,7 @@ const required = [
 it('the invariants hold in random runs, which exercise them', () => {
   const steps = campaign<unknown>({
     schedules: shardSchedules(),
-    play: (one) => playShards(one as ShardsCase),
+    play: (testCase) => playShards(testCase as ShardsCase),
     runs: triesAll ? 300 : 8,
     failuresMax: 1,
     shrinkRunsMax: 100,
@@ -42,14 +42,14 @@ it('the invariants hold in random runs, which exercise them', () => {
   const { failures, sometimes } = [...steps].at(-1)!;
   expect(failures).toEqual([]);
   // Rare situations only occur when there are many runs.
-  const missed = required.filter((what) => !sometimes[what]);
+  const missed = required.filter((situation) => !sometimes[situation]);
   expect(missed.length).toBeLessThanOrEqual(triesAll ? 0 : 3);
 });
 
 /** Picks `count` evenly spaced moments. */
-function evenly(moments: readonly number[], count: number): readonly number[] {
-  const apart = moments.length / count;
-  return Array.from({ length: count }, (_, n) => moments[Math.floor((n + 0.5) * apart)]!);
+function pickEvenly(moments: readonly number[], count: number): readonly number[] {
+  const spacing = moments.length / count;
+  return Array.from({ length: count }, (_, n) => moments[Math.floor((n + 0.5) * spacing)]!);
 }
 
 describe('one move', () => {
@@ -119,8 +119,8 @@ describe('one move', () => {
   it.each(sampleOf(cases, 3))(
     'survives $fault.kind in $group at any moment',
     ({ fault, group }) => {
-      const all = fault.kind === 'crash' ? entries : evenly(moments, 40);
-      for (const at of triesAll ? all : evenly(all, 2)) {
+      const candidates = fault.kind === 'crash' ? entries : pickEvenly(moments, 40);
+      for (const at of triesAll ? candidates : pickEvenly(candidates, 2)) {
         const windows = [{ at, dur: 400, group, fault }];
         const run = playShards({ schedule: { ...schedule, windows }, seed: 1 });
         expect(run.violations, `at ${at} ms`).toEqual([]);

@@ -1,19 +1,19 @@
 /** Interns values as small integers, which are cheap to compare. */
-export class Numbered<T> {
+export class ValueInterner<T> {
   readonly #numbers = new Map<string, number>();
   readonly #values: T[] = [];
 
-  of(value: T, name = JSON.stringify(value)): number {
-    let number = this.#numbers.get(name);
-    if (number === undefined) {
-      number = this.#values.length;
-      this.#numbers.set(name, number);
+  intern(value: T, key = JSON.stringify(value)): number {
+    let id = this.#numbers.get(key);
+    if (id === undefined) {
+      id = this.#values.length;
+      this.#numbers.set(key, id);
       this.#values.push(value);
     }
-    return number;
+    return id;
   }
 
-  get(number: number): T {
-    return this.#values[number]!;
+  get(id: number): T {
+    return this.#values[id]!;
   }
 }

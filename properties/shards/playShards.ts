@@ -22,7 +22,7 @@ import { nobodyHoldsForEver } from '../laws/shards/nobodyHoldsForEver.js';
 import { oneOwner } from '../laws/shards/oneOwner.js';
 import { planComesTrue } from '../laws/shards/planComesTrue.js';
 import type { ShardView } from '../laws/shards/shardView.js';
-import { type Add, sumShards, vanishingSums } from './vanishingSums.js';
+import { type Add, expiringSums, sumShardCount } from './vanishingSums.js';
 
 /** A schedule with its seed. */
 export interface ShardsCase {
@@ -39,15 +39,15 @@ export interface PlayShardsOptions {
 
 /** Routing rules for the redirects that `sharded` throws. */
 export const shardDirections: Directions = {
-  partOf: (what) => (what as Partial<Add> | undefined)?.shard ?? 0,
+  partOf: (request) => (request as Partial<Add> | undefined)?.shard ?? 0,
   whereInstead(outcome) {
-    const objection = outcome.type === 'threw' ? parseRedirect(outcome) : undefined;
-    return objection?.why === 'busy' ? '' : objection?.to;
+    const redirect = outcome.type === 'threw' ? parseRedirect(outcome) : undefined;
+    return redirect?.why === 'busy' ? '' : redirect?.to;
   },
 };
 
 export const shardView: ShardView = {
-  shardCount: sumShards,
+  shardCount: sumShardCount,
   heldBy: (machine) => (machine as ShardedStateMachine<any, any, any, any>).shardStatus(),
   serves(machine, shard) {
     try {
@@ -65,12 +65,12 @@ export function moveOrder(move: Shards & { readonly to: string }): unknown {
 }
 
 /** The command that applies an event to the plan. */
-export function planOrder(event: ShardsEvent): unknown {
+export function planCommand(event: ShardsEvent): unknown {
   return jsonShardCodec.order({ order: 'plan', event });
 }
 
 /** The linearizability model: an independent sum per shard. */
-const sums: Model<number, Add | undefined, number> = {
+const sumsModel: Model<number, Add | undefined, number> = {
   initial: 0,
   step: (sum, add, output) => runningSum.step(sum, add?.by, output),
   key: (add) => String(add?.shard),
@@ -85,24 +85,24 @@ const sums: Model<number, Add | undefined, number> = {
 };
 
 /** Per-group invariants: only that replicas agree. The single-cluster search checks the rest. */
-const lawsOfGroups: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
+const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 export const shardLaws: readonly GroupsLaw[] = [
   oneOwner(shardView),
   nobodyHoldsForEver(shardView),
   planComesTrue(shardView),
-  ...linearizability(sums),
+  ...linearizability(sumsModel),
 ];
 
 /** Returns the factory for each server's sharded state machine. */
 export function shardedSums(first: string) {
   return ({ group, execute }: GroupServer): StateMachine<any, any, any, any> =>
-    sharded(vanishingSums(), { group, isFirst: group === first, neighbours: { execute } });
+    sharded(expiringSums(), { group, isFirst: group === first, neighbours: { execute } });
 }
 
 /** Runs one case to its end, or to the first violation. */
 export function playShards({ schedule, seed }: ShardsCase, options: PlayShardsOptions = {}): Run {
-  const { laws = lawsOfGroups, groupsLaws = shardLaws, machine } = options;
+  const { laws = perGroupLaws, groupsLaws = shardLaws, machine } = options;
   const stateMachine = shardedSums(schedule.groups[0]!);
   const directions = shardDirections;
   return simulateGroups({ schedule, seed, stateMachine, directions, laws, groupsLaws, machine });

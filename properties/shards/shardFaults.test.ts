@@ -2,22 +2,30 @@
 import { describe, expect, it } from 'vitest';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../sim/run.js';
-import { moveOrder, planOrder, playShards } from './playShards.js';
-import { type Add, sumShards } from './vanishingSums.js';
+import { moveOrder, planCommand, playShards } from './playShards.js';
+import { type Add, sumShardCount } from './vanishingSums.js';
 
 const joinedMs = 600;
 /** By this time each group has received its shards. */
-const dividedMs = 1_200;
+const balancedMs = 1_200;
 const endMs = 2_600;
 
-const toFirst = (at: number, command: unknown) => ({ at, client: 9, group: 'west', command });
-const joins = toFirst(joinedMs, planOrder({ type: 'join', groups: { east: [], north: [] } }));
+const sendToFirstGroup = (at: number, command: unknown) => ({
+  at,
+  client: 9,
+  group: 'west',
+  command,
+});
+const joins = sendToFirstGroup(
+  joinedMs,
+  planCommand({ type: 'join', groups: { east: [], north: [] } }),
+);
 
 /** Additions that cycle through the shards. */
 const adds = Array.from({ length: 160 }, (_, n) => ({
-  at: dividedMs + n * 8,
+  at: balancedMs + n * 8,
   client: n % 4,
-  command: { shard: n % sumShards, by: 1 },
+  command: { shard: n % sumShardCount, by: 1 },
 }));
 
 const schedule: GroupsSchedule = {
@@ -42,11 +50,11 @@ function longestWait(
 }
 
 describe('X1: the planner group', () => {
-  const downMs = dividedMs + 200;
+  const downMs = balancedMs + 200;
   // West has shards 0 to 2, and east 3 to 5.
-  const moves = toFirst(
-    dividedMs + 100,
-    planOrder({ type: 'move', first: 3, last: 5, group: 'north' }),
+  const moves = sendToFirstGroup(
+    balancedMs + 100,
+    planCommand({ type: 'move', first: 3, last: 5, group: 'north' }),
   );
   const faults: readonly (readonly [string, Partial<GroupsSchedule>])[] = [
     [
@@ -91,12 +99,17 @@ describe('X1: the planner group', () => {
 
 it('X2: a destination group is down, and all other shards are served', () => {
   const windows = [
-    { at: dividedMs, dur: 1_000, group: 'north', fault: { kind: 'crashAll', everyMs: 0 } as const },
+    {
+      at: balancedMs,
+      dur: 1_000,
+      group: 'north',
+      fault: { kind: 'crashAll', everyMs: 0 } as const,
+    },
   ];
   // West keeps shards 0 to 2. Any of 3 to 5 that are in flight when north fails wait for it.
-  const moves = toFirst(
-    dividedMs + 50,
-    planOrder({ type: 'move', first: 3, last: 5, group: 'north' }),
+  const moves = sendToFirstGroup(
+    balancedMs + 50,
+    planCommand({ type: 'move', first: 3, last: 5, group: 'north' }),
   );
   const run = playShards({
     schedule: { ...schedule, windows, load: [joins, ...adds, moves] },
@@ -104,13 +117,13 @@ it('X2: a destination group is down, and all other shards are served', () => {
   });
   expect(run.violations).toEqual([]);
   expect(run.sometimes['a plan came true']).toBe(1);
-  expect(longestWait(run, [0, 1, 2, 3, 4, 5], dividedMs, dividedMs + 900)).toBeLessThan(300);
+  expect(longestWait(run, [0, 1, 2, 3, 4, 5], balancedMs, balancedMs + 900)).toBeLessThan(300);
 });
 
 it('X3: a shard moves back and forth, and clients have stale routes', () => {
   const groups = ['west', 'east'] as const;
   const moves = Array.from({ length: 12 }, (_, n) => ({
-    at: dividedMs + 100 * n,
+    at: balancedMs + 100 * n,
     client: 9,
     group: groups[n % 2]!,
     command: moveOrder({ first: 0, last: 1, to: groups[(n + 1) % 2]! }),

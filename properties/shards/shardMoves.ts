@@ -2,11 +2,11 @@
 import * as fc from 'fast-check';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import type { GroupLoadItem } from '../../sim/groups/groupsSchedule.js';
-import { moveOrder, planOrder } from './playShards.js';
-import { sumShards } from './vanishingSums.js';
+import { moveOrder, planCommand } from './playShards.js';
+import { sumShardCount } from './vanishingSums.js';
 
 /** A requested move, before the shards' owner is known. */
-export interface Wish {
+export interface MoveRequest {
   readonly at: number;
   readonly first: number;
   readonly count: number;
@@ -18,10 +18,10 @@ export interface Wish {
 }
 
 /** Generates a move request at a time drawn from `at`. */
-export function wish(at: fc.Arbitrary<number>): fc.Arbitrary<Wish> {
+export function moveRequest(at: fc.Arbitrary<number>): fc.Arbitrary<MoveRequest> {
   return fc.record({
     at,
-    first: fc.nat(sumShards - 1),
+    first: fc.nat(sumShardCount - 1),
     count: fc.constantFrom(1, 1, 2, 4, 8),
     to: fc.nat(2),
     from: fc.option(fc.nat(2), { freq: 5 }),
@@ -30,50 +30,54 @@ export function wish(at: fc.Arbitrary<number>): fc.Arbitrary<Wish> {
 }
 
 /** A time during a move: the index of the move request, and the delay after it in ms. */
-export interface Midst {
+export interface MidMoveTime {
   readonly wish: number;
   readonly afterMs: number;
 }
 
 /** Generates a time during a move, or null in half of the cases. */
-export function midst(): fc.Arbitrary<Midst | null> {
+export function midMoveTime(): fc.Arbitrary<MidMoveTime | null> {
   return fc.option(fc.record({ wish: fc.nat(9), afterMs: fc.nat(15) }), { freq: 2 });
 }
 
 /** Resolves a time during a move. Moves through the plan start later, so the delay is scaled. */
-export function midstOf(
-  { wish, afterMs }: Midst,
-  wishes: readonly Wish[],
+export function resolveMidMoveTime(
+  { wish: moveIndex, afterMs }: MidMoveTime,
+  requests: readonly MoveRequest[],
   isPlanned: boolean,
 ): number {
-  return wishes[wish % wishes.length]!.at + (isPlanned ? 5 : 1) * afterMs;
+  return requests[moveIndex % requests.length]!.at + (isPlanned ? 5 : 1) * afterMs;
 }
 
 /** Picks a group by an index modulo the number of groups. */
-export function among(groups: readonly string[], place: number): string {
-  return groups[place % groups.length]!;
+export function pickGroup(groups: readonly string[], index: number): string {
+  return groups[index % groups.length]!;
 }
 
 /** Turns requests into direct moves, assuming for each that all earlier ones have succeeded. */
-export function movesOf(wishes: readonly Wish[], groups: readonly string[]): GroupLoadItem[] {
-  const owners = Array.from({ length: sumShards }, () => groups[0]!);
-  return wishes
+export function directMoves(
+  requests: readonly MoveRequest[],
+  groups: readonly string[],
+): GroupLoadItem[] {
+  const owners = Array.from({ length: sumShardCount }, () => groups[0]!);
+  return requests
     .toSorted((a, b) => a.at - b.at)
-    .flatMap(({ at, first, count, to: place, from, rivalMs }) => {
+    .flatMap(({ at, first, count, to: index, from, rivalMs }) => {
       const owner = owners[first]!;
       const others = groups.filter((name) => name !== owner);
-      const to = among(others, place);
+      const to = pickGroup(others, index);
       let last = first;
-      while (last + 1 < Math.min(first + count, sumShards) && owners[last + 1] === owner) last++;
+      while (last + 1 < Math.min(first + count, sumShardCount) && owners[last + 1] === owner)
+        last++;
       if (from === null) owners.fill(to, first, last + 1);
-      const group = from === null ? owner : among(groups, from);
-      const begin = (ms: number, taker: string) => ({
+      const group = from === null ? owner : pickGroup(groups, from);
+      const begin = (ms: number, destination: string) => ({
         at: ms,
         client: 9,
         group,
-        command: moveOrder({ first, last, to: taker }),
+        command: moveOrder({ first, last, to: destination }),
       });
-      const rival = among(others, place + 1);
+      const rival = pickGroup(others, index + 1);
       return [begin(at, to), ...(rivalMs === null ? [] : [begin(at + rivalMs, rival)])];
     });
 }
@@ -82,27 +86,30 @@ export function movesOf(wishes: readonly Wish[], groups: readonly string[]): Gro
  * Turns requests into plan events. After all groups have joined, `from` selects a join, a leave or
  * a reassignment. The groups then move the shards themselves.
  */
-export function plansOf(
-  wishes: readonly Wish[],
+export function planEvents(
+  requests: readonly MoveRequest[],
   groups: readonly string[],
   fromMs: number,
 ): GroupLoadItem[] {
   const others = groups.slice(1);
-  const joining = (names: readonly string[]): ShardsEvent => ({
+  const joinEvent = (names: readonly string[]): ShardsEvent => ({
     type: 'join',
     groups: Object.fromEntries(names.map((name) => [name, []])),
   });
-  const later = wishes.map(({ at: ms, first, count, to, from }) => {
-    const name = among(others, to);
-    const last = Math.min(first + count, sumShards) - 1;
-    const given: ShardsEvent = { type: 'move', first, last, group: among(groups, to) };
-    const left: ShardsEvent = { type: 'leave', groups: [name] };
-    return { at: ms, event: from === null ? given : from === 0 ? joining([name]) : left };
+  const later = requests.map(({ at: ms, first, count, to, from }) => {
+    const name = pickGroup(others, to);
+    const last = Math.min(first + count, sumShardCount) - 1;
+    const reassignment: ShardsEvent = { type: 'move', first, last, group: pickGroup(groups, to) };
+    const leaveEvent: ShardsEvent = { type: 'leave', groups: [name] };
+    return {
+      at: ms,
+      event: from === null ? reassignment : from === 0 ? joinEvent([name]) : leaveEvent,
+    };
   });
-  return [{ at: fromMs, event: joining(others) }, ...later].map(({ at: ms, event }) => ({
+  return [{ at: fromMs, event: joinEvent(others) }, ...later].map(({ at: ms, event }) => ({
     at: ms,
     client: 9,
     group: groups[0]!,
-    command: planOrder(event),
+    command: planCommand(event),
   }));
 }

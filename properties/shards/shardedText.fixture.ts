@@ -10,12 +10,12 @@ import type { MakeMachine } from './driver.fixture.js';
 function text(): Shardable<string, string, null, string> {
   let text = '';
   let attempts = 0;
-  const encode = (some: string) => new TextEncoder().encode(some);
+  const encode = (value: string) => new TextEncoder().encode(value);
   const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
   return {
     shardCount: 1,
     shardsOf: () => [0],
-    apply: (more) => (text += more),
+    apply: (suffix) => (text += suffix),
     query: () => text,
     lead({ term }) {
       attempts = term;
@@ -23,10 +23,12 @@ function text(): Shardable<string, string, null, string> {
     },
     give(_shards, from) {
       if (from === undefined) attempts++;
-      const [place = 0] = from ?? [];
-      const pieces = attempts % 2 === 0 ? [text.slice(0, 1), text.slice(1)] : ['', '', text];
-      const piece = encode(pieces[place]!);
-      return place === pieces.length - 1 ? { piece } : { piece, next: Uint8Array.of(place + 1) };
+      const [chunkIndex = 0] = from ?? [];
+      const chunks = attempts % 2 === 0 ? [text.slice(0, 1), text.slice(1)] : ['', '', text];
+      const piece = encode(chunks[chunkIndex]!);
+      return chunkIndex === chunks.length - 1
+        ? { piece }
+        : { piece, next: Uint8Array.of(chunkIndex + 1) };
     },
     take: (piece) => void (text += decode(piece)),
     drop: () => void (text = ''),

@@ -14,8 +14,8 @@ import { stateMachineSafety } from '../laws/raft/stateMachineSafety.js';
 import { allOrNothing, type TransactionView } from '../laws/transactions/allOrNothing.js';
 import { strictSerializability } from '../laws/transactions/strictSerializability.js';
 import { shardDirections } from '../shards/playShards.js';
-import { listShardOf, listShards, shardedLists, transactionOf } from './shardedLists.js';
-import { TransactionAskers, type TransactionWish } from './transactionAskers.js';
+import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
+import { TransactionClients, type TransactionWish } from './transactionAskers.js';
 
 /** A schedule with its seed. Load items with `steps` are run as transactions. */
 export interface TransactionsCase {
@@ -24,13 +24,13 @@ export interface TransactionsCase {
 }
 
 /** Per-group invariants: only that replicas agree. The single-cluster search checks the rest. */
-const lawsOfGroups: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
+const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
-const stepOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionWish>)?.steps;
+const stepsOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionWish>)?.steps;
 
 const directions = {
   ...shardDirections,
-  partOf: (what: unknown) => listShardOf(what as ListStep),
+  partOf: (request: unknown) => listShardOf(request as ListStep),
 };
 
 type Machine = StateMachine<any, any, any, any>;
@@ -38,19 +38,19 @@ type Machine = StateMachine<any, any, any, any>;
 /** Sets up a run without starting it. `instrument` can wrap each state machine to observe it. */
 export function transactionsRun(
   { schedule, seed }: TransactionsCase,
-  seen: (machine: Machine, server: GroupServer) => Machine = (machine) => machine,
+  instrument: (machine: Machine, server: GroupServer) => Machine = (machine) => machine,
 ) {
   const { groups: names, load } = schedule;
   const stateMachine = (server: GroupServer): Machine => {
     const { group, execute } = server;
     const options = { group, isFirst: group === names[0], neighbours: { execute } };
-    return seen(sharded(shardedLists(), options), server);
+    return instrument(sharded(shardedLists(), options), server);
   };
-  const wishes = load.filter((item) => stepOf(item) !== undefined);
-  const view = viewOf(wishes, () => askers.waiting > 0);
+  const requests = load.filter((item) => stepsOf(item) !== undefined);
+  const view = viewOf(requests, () => askers.waiting > 0);
   const newest = new Map<string, AppliedInGroup>();
   const groupsLaws: readonly GroupsLaw[] = [
-    noting(
+    observerLaw(
       (applied) => {
         if (applied.index > (newest.get(applied.group)?.index ?? 0)) {
           newest.set(applied.group, applied);
@@ -61,17 +61,17 @@ export function transactionsRun(
     allOrNothing(view),
     strictSerializability(() => askers.history),
   ];
-  const others = load.filter((item) => stepOf(item) === undefined);
+  const others = load.filter((item) => stepsOf(item) === undefined);
   const groups = new SimulatedGroups({
     schedule: { ...schedule, load: others },
     seed,
     stateMachine,
     directions,
-    laws: lawsOfGroups,
+    laws: perGroupLaws,
     groupsLaws,
   });
-  const askers = new TransactionAskers(groups, names);
-  for (const { at, client, command } of wishes) {
+  const askers = new TransactionClients(groups, names);
+  for (const { at, client, command } of requests) {
     groups.clock.schedule(at, () => askers.ask(client, command as TransactionWish));
   }
   /** Whether any group's newest state has a locked shard. */
@@ -81,8 +81,8 @@ export function transactionsRun(
 }
 
 /** A pseudo-invariant that only reports applied entries and contributes coverage counters. */
-function noting(
-  note: (applied: AppliedInGroup) => void,
+function observerLaw(
+  onApplied: (applied: AppliedInGroup) => void,
   sometimes: () => GroupsWatch['sometimes'],
 ): GroupsLaw {
   const watch: GroupsWatch = {
@@ -90,7 +90,7 @@ function noting(
       return sometimes();
     },
     appliedIn(applied) {
-      note(applied);
+      onApplied(applied);
       return undefined;
     },
   };
@@ -98,15 +98,15 @@ function noting(
 }
 
 /** Runs one case to its end, or to the first violation. */
-export function playTransactions(one: TransactionsCase): Run {
-  const { groups } = transactionsRun(one);
+export function playTransactions(testCase: TransactionsCase): Run {
+  const { groups } = transactionsRun(testCase);
   groups.finish();
   return groups.result();
 }
 
-function viewOf(wishes: readonly GroupLoadItem[], isWaiting: () => boolean): TransactionView {
-  const appended = wishes.flatMap((item) =>
-    stepOf(item)!.flatMap((step) => (step.type === 'append' ? [step.value] : [])),
+function viewOf(requests: readonly GroupLoadItem[], isWaiting: () => boolean): TransactionView {
+  const appended = requests.flatMap((item) =>
+    stepsOf(item)!.flatMap((step) => (step.type === 'append' ? [step.value] : [])),
   );
   return {
     isWaiting,
@@ -147,7 +147,7 @@ function listOf(machine: Machine, shard: number): readonly ListValue[] {
 }
 
 /** The steps of a transaction that reads all lists. */
-export const allReads: readonly ListStep[] = Array.from({ length: listShards }, (_, key) => ({
+export const allReads: readonly ListStep[] = Array.from({ length: listShardCount }, (_, key) => ({
   type: 'read',
   key: String(key),
 }));

@@ -22,24 +22,24 @@ type Part = ReadPart<{ readonly key: string }>;
 
 const { readings: codec } = jsonShardCodec;
 
-export interface ReadAskersOptions {
+export interface ReadClientsOptions {
   readonly groups: SimulatedGroups;
   readonly groupOf: (shard: number) => string;
-  readonly moved: (objection: ShardObjection) => void;
+  readonly moved: (redirect: ShardObjection) => void;
 }
 
-export class ReadAskers {
-  readonly #options: ReadAskersOptions;
-  readonly #readings = new Map<number, SharedReadings>();
+export class ReadClients {
+  readonly #options: ReadClientsOptions;
+  readonly #batchers = new Map<number, SharedReadings>();
 
-  constructor(options: ReadAskersOptions) {
+  constructor(options: ReadClientsOptions) {
     this.#options = options;
   }
 
   read(
     client: number,
     steps: readonly ListStep[],
-    done: (seen: ReadOutcome<readonly List[]>) => void,
+    done: (onRead: ReadOutcome<readonly List[]>) => void,
   ): void {
     const { groupOf } = this.#options;
     const parts = () =>
@@ -51,20 +51,20 @@ export class ReadAskers {
       {
         clock: rightClock(this.#options.groups.clock),
         parts,
-        look: (part, isFirst, seen) => {
-          const look = isFirst ? this.#peek(client, part) : undefined;
-          if (look === undefined) this.#query(client, part, seen);
-          else seen(look);
+        look: (part, isFirst, onRead) => {
+          const result = isFirst ? this.#readLocally(client, part) : undefined;
+          if (result === undefined) this.#query(client, part, onRead);
+          else onRead(result);
         },
         join: (lists) => lists,
-        isSame: (...asked) => this.#readingsFor(client).isSame(...asked),
+        isSame: (...args) => this.#batcherFor(client).isSame(...args),
       },
       done,
     );
   }
 
   /** Reads a server's local state. Returns undefined while the server is down or paused. */
-  #peek(client: number, { group, query }: Part): Look<List> | undefined {
+  #readLocally(client: number, { group, query }: Part): Look<List> | undefined {
     const { servers } = this.#options.groups.group(group);
     const { actor, isPaused = true } = servers[client % servers.length] ?? {};
     if (actor === undefined || isPaused) return undefined;
@@ -76,25 +76,25 @@ export class ReadAskers {
     }
   }
 
-  #query(client: number, { group, query }: Part, seen: (look: Look<List>) => void): void {
+  #query(client: number, { group, query }: Part, onRead: (result: Look<List>) => void): void {
     this.#options.groups.request({ client, group, query }, ({ output }, outcome) => {
-      if (outcome.type === 'done') return seen({ index: outcome.index, answer: output as List });
-      if (outcome.type !== 'threw') return seen('silent');
+      if (outcome.type === 'done') return onRead({ index: outcome.index, answer: output as List });
+      if (outcome.type !== 'threw') return onRead('silent');
       this.#options.moved(parseRedirect(outcome)!);
-      seen('elsewhere');
+      onRead('elsewhere');
     });
   }
 
-  #readingsFor(client: number): SharedReadings {
+  #batcherFor(client: number): SharedReadings {
     const { groups } = this.#options;
-    const readings =
-      this.#readings.get(client) ??
-      new SharedReadings((group, asked, heard) => {
+    const batcher =
+      this.#batchers.get(client) ??
+      new SharedReadings((group, asked, onValidated) => {
         groups.request({ client, group, query: codec!.query(asked) }, ({ output }) =>
-          heard(codec!.readAnswer(output)),
+          onValidated(codec!.readAnswer(output)),
         );
       }, rightClock(groups.clock));
-    this.#readings.set(client, readings);
-    return readings;
+    this.#batchers.set(client, batcher);
+    return batcher;
   }
 }

@@ -5,7 +5,7 @@
 import type { Shardable } from '../../services/shards/shardable.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 
-export const listShards = 8;
+export const listShardCount = 8;
 
 /** The shard of a step, whose key is the shard number. */
 export const listShardOf = ({ key }: Pick<ListStep, 'key'>): number => Number(key);
@@ -24,7 +24,7 @@ export function shardedLists(): Shardable<ListStep, List | null, { readonly key:
   let lists = new Map<number, List>();
   const listOf = (step: { readonly key: string }) => lists.get(listShardOf(step)) ?? [];
   return {
-    shardCount: listShards,
+    shardCount: listShardCount,
     shardsOf: (step) => [listShardOf(step)],
     onlyReads: ({ type }) => type === 'read',
     apply(step) {
@@ -36,8 +36,8 @@ export function shardedLists(): Shardable<ListStep, List | null, { readonly key:
     give: ({ first, last }) => ({
       piece: encode([...lists].filter(([shard]) => first <= shard && shard <= last)),
     }),
-    take(piece) {
-      for (const [shard, list] of decode(piece)) lists.set(shard, list);
+    take(chunk) {
+      for (const [shard, list] of decode(chunk)) lists.set(shard, list);
     },
     drop({ first, last }) {
       for (let shard = first; shard <= last; shard++) lists.delete(shard);

@@ -16,7 +16,7 @@ import type {
 import type { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { rightClock } from '../../sim/time/rightClock.js';
 import type { ListStep, Transaction } from '../../sim/transactions/transaction.js';
-import { ReadAskers } from './readAskers.js';
+import { ReadClients } from './readAskers.js';
 import { listShardOf, transactionOf } from './shardedLists.js';
 
 /** A transaction that a client requests. */
@@ -34,7 +34,7 @@ const timeoutMs = 2_500;
 
 const { transactions: codec } = jsonShardCodec;
 
-export class TransactionAskers {
+export class TransactionClients {
   readonly history: Transaction[] = [];
   /** The number of pending requests of clients that do not crash. */
   waiting = 0;
@@ -47,62 +47,63 @@ export class TransactionAskers {
     'and that took more than one attempt': 0,
   };
   /** For clients that do not crash. Batches as soon as one transaction is in flight. */
-  readonly #joint = new JointTransactions<ListStep, unknown>(1);
+  readonly #batcher = new JointTransactions<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #names: readonly string[];
-  readonly #signs = new Map<number, SignsOfLife<ListStep, unknown>>();
+  readonly #probes = new Map<number, SignsOfLife<ListStep, unknown>>();
   /** The last known owner of each shard, shared by all clients. */
   readonly #owners = new Map<number, string>();
-  readonly #reads: ReadAskers;
+  readonly #reads: ReadClients;
 
   constructor(groups: SimulatedGroups, names: readonly string[]) {
     this.#groups = groups;
     this.#names = names;
     const groupOf = (shard: number) => this.#groupOf(shard);
-    this.#reads = new ReadAskers({ groups, groupOf, moved: this.#moved });
+    this.#reads = new ReadClients({ groups, groupOf, moved: this.#onRedirect });
   }
 
-  ask(client: number, wish: TransactionWish): void {
-    const [step, ...others] = wish.steps;
-    const isPlain = others.length === 0 && wish.diesAfter === undefined;
-    const isRead = wish.diesAfter === undefined && wish.steps.every(({ type }) => type === 'read');
-    if (isPlain) this.#askPlainly(client, step!);
-    else if (isRead) this.#read(client, wish);
-    else this.#transact(client, wish);
+  ask(client: number, request: TransactionWish): void {
+    const [step, ...others] = request.steps;
+    const isPlain = others.length === 0 && request.diesAfter === undefined;
+    const isRead =
+      request.diesAfter === undefined && request.steps.every(({ type }) => type === 'read');
+    if (isPlain) this.#sendCommand(client, step!);
+    else if (isRead) this.#read(client, request);
+    else this.#transact(client, request);
   }
 
   /** Runs a read-only transaction, falling back to a locking one if validation keeps failing. */
-  #read(client: number, wish: TransactionWish): void {
+  #read(client: number, request: TransactionWish): void {
     const called = this.#groups.nowMs;
     this.waiting++;
-    this.#reads.read(client, wish.steps, (seen) => {
+    this.#reads.read(client, request.steps, (result) => {
       this.waiting--;
-      if (seen.type === 'changing') return this.#transact(client, wish, called);
-      if (seen.type === 'silent') return;
-      const { whole: output, isRepeated } = seen;
+      if (result.type === 'changing') return this.#transact(client, request, called);
+      if (result.type === 'silent') return;
+      const { whole: output, isRepeated } = result;
       const returned = this.#groups.nowMs;
-      this.history.push({ client, input: wish, called, returned, outcome: 'done', output });
+      this.history.push({ client, input: request, called, returned, outcome: 'done', output });
       this.sometimes['several groups were read without their logs']++;
       if (isRepeated) this.sometimes['and that took more than one attempt']++;
     });
   }
 
   /** Sends a single step as an ordinary command, which may conflict with locks. */
-  #askPlainly(client: number, step: ListStep): void {
+  #sendCommand(client: number, step: ListStep): void {
     const { history } = this;
     const called = this.#groups.nowMs;
-    const place = history.length;
+    const index = history.length;
     history.push({ client, input: { steps: [step] }, called, outcome: 'unknown' });
     this.waiting++;
     this.#groups.request({ client, command: step }, ({ outcome, output }) => {
       this.waiting--;
-      history[place] = { ...history[place]!, returned: this.#groups.nowMs, outcome };
-      if (outcome === 'done') history[place] = { ...history[place], output: [output as Output] };
+      history[index] = { ...history[index]!, returned: this.#groups.nowMs, outcome };
+      if (outcome === 'done') history[index] = { ...history[index], output: [output as Output] };
     });
   }
 
-  readonly #moved = ({ shard, to }: Pick<ShardObjection, 'shard' | 'to'>) => {
-    this.#owners.set(shard, to === '' ? this.#anotherThan(shard) : to);
+  readonly #onRedirect = ({ shard, to }: Pick<ShardObjection, 'shard' | 'to'>) => {
+    this.#owners.set(shard, to === '' ? this.#nextGroupFor(shard) : to);
   };
 
   #transact(
@@ -110,105 +111,114 @@ export class TransactionAskers {
     { steps, diesAfter }: TransactionWish,
     called = this.#groups.nowMs,
   ): void {
-    let places: ReadonlyMap<string, readonly number[]> = new Map();
+    let indexesByGroup: ReadonlyMap<string, readonly number[]> = new Map();
     const { history } = this;
-    const asked = { client, input: { steps }, called };
-    const place = history.push({ ...asked, outcome: 'unknown' }) - 1;
+    const invocation = { client, input: { steps }, called };
+    const index = history.push({ ...invocation, outcome: 'unknown' }) - 1;
     if (diesAfter === undefined) this.waiting++;
     const done = (outcome: Transacted<unknown>) => {
       if (diesAfter === undefined) this.waiting--;
       const returned = this.#groups.nowMs;
-      history[place] = { ...asked, returned, ...seen(outcome, places) };
+      history[index] = { ...invocation, returned, ...historyFieldsOf(outcome, indexesByGroup) };
     };
     const clock = rightClock(this.#groups.clock);
     const options = {
       parts: () => {
-        places = this.#placesOf(steps);
-        return [...places].map(([group, own]) => ({ group, commands: own.map((i) => steps[i]!) }));
+        indexesByGroup = this.#indexesByGroup(steps);
+        return [...indexesByGroup].map(([group, indexes]) => ({
+          group,
+          commands: indexes.map((i) => steps[i]!),
+        }));
       },
-      moved: this.#moved,
-      signs: this.#signsFor(client, diesAfter),
+      moved: this.#onRedirect,
+      signs: this.#probeFor(client, diesAfter),
       clock,
       timeoutMs,
     };
     if (diesAfter !== undefined) return transact<ListStep, unknown>(options, done);
-    const groups = [...this.#placesOf(steps).keys()];
-    this.#joint.transact({ ...options, groups, size: steps.length }, done);
+    const groups = [...this.#indexesByGroup(steps).keys()];
+    this.#batcher.transact({ ...options, groups, size: steps.length }, done);
   }
 
   /** Returns a client's liveness probe. Clients that do not crash reuse theirs. */
-  #signsFor(client: number, diesAfter: number | undefined): SignsOfLife<ListStep, unknown> {
+  #probeFor(client: number, diesAfter: number | undefined): SignsOfLife<ListStep, unknown> {
     const clock = rightClock(this.#groups.clock);
-    const known = diesAfter === undefined ? this.#signs.get(client) : undefined;
-    const signs = known ?? new SignsOfLife(this.#mortal(client, diesAfter), clock);
-    if (diesAfter === undefined) this.#signs.set(client, signs);
-    return signs;
+    const existing = diesAfter === undefined ? this.#probes.get(client) : undefined;
+    const probe = existing ?? new SignsOfLife(this.#crashingSender(client, diesAfter), clock);
+    if (diesAfter === undefined) this.#probes.set(client, probe);
+    return probe;
   }
 
   #groupOf(shard: number): string {
     return this.#owners.get(shard) ?? this.#names[0]!;
   }
 
-  #anotherThan(shard: number): string {
+  #nextGroupFor(shard: number): string {
     const next = this.#names.indexOf(this.#groupOf(shard)) + 1;
     return this.#names[next % this.#names.length]!;
   }
 
-  #placesOf(steps: Steps): ReadonlyMap<string, readonly number[]> {
-    const places = new Map<string, number[]>();
-    for (const [place, step] of steps.entries()) {
+  #indexesByGroup(steps: Steps): ReadonlyMap<string, readonly number[]> {
+    const indexesByGroup = new Map<string, number[]>();
+    for (const [index, step] of steps.entries()) {
       const group = this.#groupOf(listShardOf(step));
-      places.set(group, [...(places.get(group) ?? []), place]);
+      indexesByGroup.set(group, [...(indexesByGroup.get(group) ?? []), index]);
     }
-    return places;
+    return indexesByGroup;
   }
 
   /** A sender that crashes after `commandsMax` commands. The last one is still delivered. */
-  #mortal(client: number, ordersMax = Number.POSITIVE_INFINITY): AskGroup<ListStep, unknown> {
-    let orders = 0;
-    return (group, order, heard) => {
-      if (++orders > ordersMax) return;
+  #crashingSender(
+    client: number,
+    commandsMax = Number.POSITIVE_INFINITY,
+  ): AskGroup<ListStep, unknown> {
+    let sentCount = 0;
+    return (group, order, onResponse) => {
+      if (++sentCount > commandsMax) return;
       this.orders++;
-      if (order.order === 'begin' && namesIn(order.parts).size > 1) {
+      if (order.order === 'begin' && transactionIdsIn(order.parts).size > 1) {
         this.sometimes['several transactions were carried out as one']++;
       }
       const command = codec!.order(order);
       this.#groups.request({ client, group, command }, ({ outcome, output }) => {
-        if (orders < ordersMax) heard(answerOf(outcome, output));
+        if (sentCount < commandsMax) onResponse(responseOf(outcome, output));
       });
     };
   }
 }
 
 /** The ids of the transactions that append in these parts. */
-function namesIn(parts: readonly TransactionPart<ListStep>[]): ReadonlySet<string> {
+function transactionIdsIn(parts: readonly TransactionPart<ListStep>[]): ReadonlySet<string> {
   const steps = parts.flatMap(({ commands }) => commands);
   return new Set(
     steps.flatMap((step) => (step.type === 'append' ? transactionOf(step.value) : [])),
   );
 }
 
-function answerOf(outcome: Transaction['outcome'], output: unknown): ParticipantResponse<unknown> {
+function responseOf(
+  outcome: Transaction['outcome'],
+  output: unknown,
+): ParticipantResponse<unknown> {
   const verdict = outcome === 'done' ? codec!.readAnswer(output) : undefined;
   return verdict ?? { verdict: outcome === 'notDone' ? 'notDone' : 'unknown', reason: '' };
 }
 
 /** Converts a transaction's outcome into the fields of its history entry. */
-function seen(
+function historyFieldsOf(
   outcome: Transacted<unknown>,
-  places: ReadonlyMap<string, readonly number[]>,
+  indexesByGroup: ReadonlyMap<string, readonly number[]>,
 ): Pick<Transaction, 'outcome' | 'output'> {
   if (outcome.type !== 'done') {
     return { outcome: outcome.type === 'unknown' ? 'unknown' : 'notDone' };
   }
   const output: Output[] = [];
-  for (const [group, own] of places) {
-    for (const [i, place] of own.entries()) output[place] = outputOf(outcome.answers, group, i);
+  for (const [group, indexes] of indexesByGroup) {
+    for (const [i, index] of indexes.entries()) output[index] = outputOf(outcome.answers, group, i);
   }
   return { outcome: 'done', output };
 }
 
-function outputOf(answers: ResultsByGroup<unknown>, group: string, place: number): Output {
-  const answer = answers[group]![place]!;
-  return 'result' in answer ? (answer.result as Output) : null;
+function outputOf(answers: ResultsByGroup<unknown>, group: string, index: number): Output {
+  const result = answers[group]![index]!;
+  return 'result' in result ? (result.result as Output) : null;
 }

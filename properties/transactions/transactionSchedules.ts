@@ -14,7 +14,7 @@ import type { ListStep } from '../../sim/transactions/transaction.js';
 import { faultWindow, type Sketch, type SketchedKind, sketch } from '../search/faultSketches.js';
 import { moveOrder } from '../shards/playShards.js';
 import { allReads } from './playTransactions.js';
-import { listShards } from './shardedLists.js';
+import { listShardCount } from './shardedLists.js';
 import type { TransactionWish } from './transactionAskers.js';
 
 /** The duration of the phase with transactions and faults, in virtual ms. */
@@ -33,7 +33,7 @@ const kinds: readonly SketchedKind[] = [
 ] satisfies readonly FaultKind[];
 
 /** A step before its appended value is chosen. */
-interface Sketched {
+interface StepSketch {
   readonly shard: number;
   readonly isRead: boolean;
 }
@@ -43,7 +43,7 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
     .record({
       groups: fc.constantFrom(3, 3, 2),
       servers: fc.constantFrom(3, 3, 3, 1),
-      wishes: fc.array(wish(), { minLength: 4, maxLength: 40, size: 'max' }),
+      wishes: fc.array(transactionSketch(), { minLength: 4, maxLength: 40, size: 'max' }),
       moves: fc.array(move(), { maxLength: 4 }),
       among: fc.noShrink(fc.subarray([...kinds], { minLength: 1, maxLength: 4 })),
       windows: fc.array(fc.record({ sketch: sketch(forMs), group: fc.nat(2) }), {
@@ -53,45 +53,62 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
       cutOffs: fc.array(cutOff(), { maxLength: 2 }),
       snapshotAfterEntries: fc.constantFrom(500_000, 5, 20),
     })
-    .map(({ groups: count, servers, wishes, moves, among, windows, cutOffs, ...settings }) => {
-      const groups = names.slice(0, count);
-      const load = [
-        ...spread(groups),
-        ...moves.map((one) => movedBy(one, groups)),
-        ...named(wishes),
-      ];
-      return {
-        groups,
+    .map(
+      ({
+        groups: count,
         servers,
-        forMs,
-        quietMs,
-        settings,
-        windows: windows.map((one) => windowOf(one, groups, among)),
-        load: [...load, lastRead].sort((a, b) => a.at - b.at),
-        deviations: [],
-        cutOffs: cutOffs.map(({ group, ...rest }) => ({ ...rest, group: at(groups, group) })),
-      };
-    });
+        wishes: sketches,
+        moves,
+        among: faultKinds,
+        windows,
+        cutOffs,
+        ...settings
+      }) => {
+        const groups = names.slice(0, count);
+        const load = [
+          ...initialMoves(groups),
+          ...moves.map((item) => moveItem(item, groups)),
+          ...transactionLoad(sketches),
+        ];
+        return {
+          groups,
+          servers,
+          forMs,
+          quietMs,
+          settings,
+          windows: windows.map((item) => windowOf(item, groups, faultKinds)),
+          load: [...load, lastRead].sort((a, b) => a.at - b.at),
+          deviations: [],
+          cutOffs: cutOffs.map(({ group, ...rest }) => ({
+            ...rest,
+            group: pickGroup(groups, group),
+          })),
+        };
+      },
+    );
 }
 
-const at = (groups: readonly string[], place: number) => groups[place % groups.length]!;
+const pickGroup = (groups: readonly string[], index: number) => groups[index % groups.length]!;
 
 /** Half of the times fall into short bursts, so that transactions overlap. */
-function instant(): fc.Arbitrary<number> {
-  const near = fc.tuple(fc.nat(6), fc.nat(12)).map(([k, ms]) => readyMs + 250 * k + ms);
-  return fc.oneof(fc.integer({ min: readyMs, max: forMs }), near);
+function randomTime(): fc.Arbitrary<number> {
+  const inBurst = fc.tuple(fc.nat(6), fc.nat(12)).map(([k, ms]) => readyMs + 250 * k + ms);
+  return fc.oneof(fc.integer({ min: readyMs, max: forMs }), inBurst);
 }
 
-function wish() {
+function transactionSketch() {
   const common = {
-    at: instant(),
+    at: randomTime(),
     client: fc.nat(5),
     steps: fc.array(
-      fc.record({ shard: fc.nat(listShards - 1), isRead: fc.boolean() }) as fc.Arbitrary<Sketched>,
+      fc.record({
+        shard: fc.nat(listShardCount - 1),
+        isRead: fc.boolean(),
+      }) as fc.Arbitrary<StepSketch>,
       { minLength: 1, maxLength: 5 },
     ),
   };
-  const alone = fc.record({
+  const single = fc.record({
     ...common,
     /** Makes the whole transaction read-only. */
     isReader: fc.boolean(),
@@ -99,13 +116,13 @@ function wish() {
     askers: fc.constant(1),
   });
   /** Several clients that request the same transaction at once, and do not crash. */
-  const crowd = fc.record({
+  const burst = fc.record({
     ...common,
     isReader: fc.constant(false),
     diesAfter: fc.constant(null),
     askers: fc.integer({ min: 3, max: 5 }),
   });
-  return fc.oneof({ weight: 9, arbitrary: alone }, { weight: 1, arbitrary: crowd });
+  return fc.oneof({ weight: 9, arbitrary: single }, { weight: 1, arbitrary: burst });
 }
 
 /** A final read of all lists in one transaction. */
@@ -116,26 +133,26 @@ const lastRead: GroupLoadItem = {
 };
 
 /** Builds the load. Each appended value starts with the unique number of its transaction. */
-function named(
-  wishes: readonly {
+function transactionLoad(
+  sketches: readonly {
     readonly at: number;
     readonly client: number;
-    readonly steps: readonly Sketched[];
+    readonly steps: readonly StepSketch[];
     readonly isReader: boolean;
     readonly diesAfter: number | null;
     readonly askers: number;
   }[],
 ): GroupLoadItem[] {
-  const all = wishes.flatMap((one) =>
-    Array.from({ length: one.askers }, (_, i) => ({ ...one, client: (one.client + i) % 6 })),
+  const perClient = sketches.flatMap((item) =>
+    Array.from({ length: item.askers }, (_, i) => ({ ...item, client: (item.client + i) % 6 })),
   );
-  return all.map(({ at: ms, client, steps, isReader, diesAfter }, name) => {
+  return perClient.map(({ at: ms, client, steps, isReader, diesAfter }, transactionId) => {
     const command: TransactionWish = {
       steps: steps.map(({ shard, isRead }, step): ListStep => {
         const key = String(shard);
         return isRead || isReader
           ? { type: 'read', key }
-          : { type: 'append', key, value: `${name}.${step}` };
+          : { type: 'append', key, value: `${transactionId}.${step}` };
       }),
       ...(diesAfter !== null && !isReader && { diesAfter }),
     };
@@ -144,8 +161,8 @@ function named(
 }
 
 /** Moves shards from the first group to the others, before the transactions start. */
-function spread(groups: readonly string[]): GroupLoadItem[] {
-  const size = Math.floor(listShards / groups.length);
+function initialMoves(groups: readonly string[]): GroupLoadItem[] {
+  const size = Math.floor(listShardCount / groups.length);
   return groups.slice(1).map((to, i) => {
     const first = (i + 1) * size;
     const command = moveOrder({ first, last: first + size - 1, to });
@@ -155,32 +172,32 @@ function spread(groups: readonly string[]): GroupLoadItem[] {
 
 function move() {
   return fc.record({
-    at: instant(),
-    shard: fc.nat(listShards - 1),
+    at: randomTime(),
+    shard: fc.nat(listShardCount - 1),
     from: fc.nat(2),
     to: fc.nat(2),
   });
 }
 
 /** A move request, which the group rejects if it does not own the shard. */
-function movedBy(
+function moveItem(
   { at: ms, shard, from, to }: Record<'at' | 'shard' | 'from' | 'to', number>,
   groups: readonly string[],
 ): GroupLoadItem {
-  const command = moveOrder({ first: shard, last: shard, to: at(groups, to) });
-  return { at: ms, client: 8, group: at(groups, from === to ? from + 1 : from), command };
+  const command = moveOrder({ first: shard, last: shard, to: pickGroup(groups, to) });
+  return { at: ms, client: 8, group: pickGroup(groups, from === to ? from + 1 : from), command };
 }
 
 function cutOff(): fc.Arbitrary<Omit<CutOff, 'group'> & { readonly group: number }> {
-  return fc.record({ at: instant(), dur: fc.integer({ min: 1, max: 800 }), group: fc.nat(2) });
+  return fc.record({ at: randomTime(), dur: fc.integer({ min: 1, max: 800 }), group: fc.nat(2) });
 }
 
 /** Half of the faults hit the leader, which runs the recovery coordinator. */
 function windowOf(
   { sketch: drawn, group }: { readonly sketch: Sketch; readonly group: number },
   groups: readonly string[],
-  among: readonly SketchedKind[],
+  faultKinds: readonly SketchedKind[],
 ): GroupWindow {
   const server = drawn.ms % 2 === 0 ? 'leader' : drawn.server;
-  return { ...faultWindow({ ...drawn, server }, among), group: at(groups, group) };
+  return { ...faultWindow({ ...drawn, server }, faultKinds), group: pickGroup(groups, group) };
 }

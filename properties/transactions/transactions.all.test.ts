@@ -21,21 +21,21 @@ const required = [
 
 it('the invariants hold in random runs, which exercise them', () => {
   const sometimes: Record<string, number> = {};
-  const holds = fc.property(transactionSchedules(), fc.nat(2 ** 30), (schedule, seed) => {
+  const property = fc.property(transactionSchedules(), fc.nat(2 ** 30), (schedule, seed) => {
     const run = playTransactions({ schedule, seed });
-    for (const [what, count] of Object.entries(run.sometimes)) {
-      sometimes[what] = (sometimes[what] ?? 0) + count;
+    for (const [situation, count] of Object.entries(run.sometimes)) {
+      sometimes[situation] = (sometimes[situation] ?? 0) + count;
     }
     expect(run.violations).toEqual([]);
   });
-  fc.assert(holds, { seed: 1, numRuns: triesAll ? 300 : 20 });
-  expect(required.filter((what) => !sometimes[what])).toEqual([]);
+  fc.assert(property, { seed: 1, numRuns: triesAll ? 300 : 20 });
+  expect(required.filter((situation) => !sometimes[situation])).toEqual([]);
 });
 
 describe('a transaction whose coordinator crashes', () => {
   const groups = ['east', 'north', 'west'];
   const steps = ['0', '3', '6'].map((key) => ({ type: 'append', key, value: '1.0' }) as const);
-  const spread = [
+  const initialMoves = [
     { first: 3, last: 5, to: 'north' },
     { first: 6, last: 7, to: 'west' },
   ].map((move) => ({ at: 500, client: 8, group: 'east', command: moveOrder(move) }));
@@ -45,28 +45,31 @@ describe('a transaction whose coordinator crashes', () => {
     'after %i commands is recovered in time by the next leader',
     (diesAfter) => {
       const diesMs = 1_000;
-      const wish = { at: diesMs, client: 1, command: { steps, diesAfter } };
+      const request = { at: diesMs, client: 1, command: { steps, diesAfter } };
       // An earlier read fills the routing table.
       const first = { at: 700, client: 2, command: { steps: allReads } };
-      const schedule = { ...benignGroups(groups, 3, 3_000), load: [...spread, first, wish] };
+      const schedule = {
+        ...benignGroups(groups, 3, 3_000),
+        load: [...initialMoves, first, request],
+      };
       const run = transactionsRun({ schedule, seed: diesAfter });
       run.groups.runUntil(diesMs - 1);
-      const ordersBefore = run.askers.orders;
+      const commandsBefore = run.askers.orders;
       /** Steps the simulation until the condition holds, and fails if the run ends first. */
-      const until = (isSo: () => boolean) => {
-        while (!isSo()) {
+      const runUntil = (condition: () => boolean) => {
+        while (!condition()) {
           expect(run.groups.step() && run.groups.nowMs < 6_000).toBe(true);
         }
       };
-      until(() => run.isHeld() && run.askers.orders - ordersBefore === diesAfter);
-      const begunMs = run.groups.nowMs;
+      runUntil(() => run.isHeld() && run.askers.orders - commandsBefore === diesAfter);
+      const crashMs = run.groups.nowMs;
       run.groups.group('east').inject({
-        at: begunMs,
+        at: crashMs,
         dur: 2_000,
         fault: { kind: 'crash', server: 'leader' },
       });
-      until(() => !run.isHeld());
-      const tookMs = run.groups.nowMs - begunMs;
+      runUntil(() => !run.isHeld());
+      const tookMs = run.groups.nowMs - crashMs;
       expect(tookMs).toBeLessThan(2 * defaultSettings.electionTimeoutMaxMs);
     },
   );

@@ -102,8 +102,8 @@ class ReadAttempt<Q, A, T> {
     const heard = this.#whenAll(parts.length, () =>
       this.#done({ type: 'read', whole, isRepeated }),
     );
-    for (const [place, { group, shards }] of parts.entries()) {
-      const { index } = all[place]!;
+    for (const [partIndex, { group, shards }] of parts.entries()) {
+      const { index } = all[partIndex]!;
       this.#options.isSame(group, { index, shards }, (isUnchanged) => heard(isUnchanged ?? group));
     }
   }

@@ -36,27 +36,34 @@ export class GroupClient {
    * Sends one request to a group. An error from its state machine is a normal outcome. Returns a
    * function that aborts the request.
    */
-  ask(group: string, kind: 'command' | 'query', what: unknown, done: TakeOutcome): () => void {
+  send(group: string, kind: 'command' | 'query', request: unknown, done: TakeOutcome): () => void {
     const session = this.#sessions.get(group) ?? this.#sessionWith(group);
     this.#sessions.set(group, session);
     const { codec = jsonCodec } = this.#options;
-    const number = session.ask(kind, codec.encode(what), this.#options.timeoutMs, done);
-    return () => session.abort(number);
+    const requestId = session.ask(kind, codec.encode(request), this.#options.timeoutMs, done);
+    return () => session.abort(requestId);
   }
 
   #sessionWith(group: string): SessionClient {
     const { client, groups, clock, beside, isCutOff = () => false } = this.#options;
     const simulation = groups.get(group);
     if (simulation === undefined) throw new RangeError(`${group}: there is no such group`);
-    const { network, clock: time } = simulation.surroundings;
+    const { network, clock: virtualClock } = simulation.surroundings;
     const servers = simulation.servers.length;
-    const quiet = { sending: () => {}, moved: () => {} };
-    const port = new ClientPort({ client, servers, beside, clock: time, network, ...quiet });
+    const noListeners = { sending: () => {}, moved: () => {} };
+    const port = new ClientPort({
+      client,
+      servers,
+      beside,
+      clock: virtualClock,
+      network,
+      ...noListeners,
+    });
     return new SessionClient({
       port: {
         // A partitioned client gets no response, and retries.
         request: (call, done) => {
-          if (!isCutOff(group)) port.request(call, (answer) => isCutOff(group) || done(answer));
+          if (!isCutOff(group)) port.request(call, (response) => isCutOff(group) || done(response));
         },
       },
       clock,

@@ -23,11 +23,11 @@ export interface Directions {
 }
 
 /** The delay before retrying the same group, in virtual ms. */
-const comeBackMs = 5;
+const retryDelayMs = 5;
 /** The timeout of one request, in virtual ms. */
 const timeoutMs = 1_500;
 /** A client stops following redirects after this time, in virtual ms. */
-const giveUpMs = 3_000;
+const redirectTimeoutMs = 3_000;
 
 export interface GroupClientsOptions {
   readonly clock: VirtualClock;
@@ -37,9 +37,9 @@ export interface GroupClientsOptions {
   readonly first: string;
 }
 
-interface OneClient {
+interface RoutingClient {
   readonly client: GroupClient;
-  readonly known: Map<number | string, string>;
+  readonly owners: Map<number | string, string>;
 }
 
 export class GroupClients<C, R> {
@@ -47,7 +47,7 @@ export class GroupClients<C, R> {
   /** The number of redirects and retries so far. */
   redirected = 0;
   readonly #options: GroupClientsOptions;
-  readonly #clients = new Map<number, OneClient>();
+  readonly #clients = new Map<number, RoutingClient>();
 
   constructor(options: GroupClientsOptions) {
     this.#options = options;
@@ -55,31 +55,37 @@ export class GroupClients<C, R> {
 
   /** Issues a request. Calls `done` with the recorded operation and the client's raw outcome. */
   request(
-    { client: number, command, query, group, abortAfterMs }: Omit<GroupLoadItem<C>, 'at'>,
+    { client: clientId, command, query, group, abortAfterMs }: Omit<GroupLoadItem<C>, 'at'>,
     done: (operation: Operation<C, R>, outcome: CallOutcome) => void = () => {},
   ): void {
     const { clock, directions, first } = this.#options;
-    const { client, known } = this.#clientOf(number);
+    const { client, owners } = this.#clientOf(clientId);
     const kind = command === undefined ? 'query' : 'command';
     const input = (command ?? query) as C;
     const called = clock.nowMs;
-    const operation: Operation<C, R> = { client: number, kind, input, called, outcome: 'unknown' };
+    const operation: Operation<C, R> = {
+      client: clientId,
+      kind,
+      input,
+      called,
+      outcome: 'unknown',
+    };
     if (group === undefined) this.history.push(operation);
     const part = directions.partOf(input);
     let abort = () => {};
-    const ask = (at: string): void => {
-      abort = client.ask(at, kind, input, (outcome) => {
-        const instead = group === undefined ? directions.whereInstead(outcome) : undefined;
-        if (instead === undefined || clock.nowMs - called > (abortAfterMs ?? giveUpMs)) {
-          if (group === undefined && instead === undefined) known.set(part, at);
-          settle(operation, outcome, instead !== undefined, clock.nowMs);
+    const sendTo = (target: string): void => {
+      abort = client.send(target, kind, input, (outcome) => {
+        const redirect = group === undefined ? directions.whereInstead(outcome) : undefined;
+        if (redirect === undefined || clock.nowMs - called > (abortAfterMs ?? redirectTimeoutMs)) {
+          if (group === undefined && redirect === undefined) owners.set(part, target);
+          settle(operation, outcome, redirect !== undefined, clock.nowMs);
           return done(operation, outcome);
         }
         this.redirected++;
-        clock.schedule(instead === '' ? comeBackMs : 0, () => ask(instead || at));
+        clock.schedule(redirect === '' ? retryDelayMs : 0, () => sendTo(redirect || target));
       });
     };
-    ask(group ?? known.get(part) ?? first);
+    sendTo(group ?? owners.get(part) ?? first);
     if (abortAfterMs !== undefined) clock.schedule(abortAfterMs, () => abort());
   }
 
@@ -88,32 +94,32 @@ export class GroupClients<C, R> {
     return this.history.filter(({ returned }) => returned === undefined);
   }
 
-  #clientOf(number: number): OneClient {
-    let one = this.#clients.get(number);
-    if (one !== undefined) return one;
+  #clientOf(clientId: number): RoutingClient {
+    let routingClient = this.#clients.get(clientId);
+    if (routingClient !== undefined) return routingClient;
     const { clock, groups } = this.#options;
     const client = new GroupClient({
-      client: number,
+      client: clientId,
       groups,
       clock: rightClock(clock),
       timeoutMs,
     });
-    one = { client, known: new Map() };
-    this.#clients.set(number, one);
-    return one;
+    routingClient = { client, owners: new Map() };
+    this.#clients.set(clientId, routingClient);
+    return routingClient;
   }
 }
 
 function settle<C, R>(
   operation: Operation<C, R>,
   outcome: CallOutcome,
-  isRefused: boolean,
+  isRedirected: boolean,
   nowMs: number,
 ): void {
   operation.returned = nowMs;
-  if (isRefused) operation.outcome = 'notDone';
+  if (isRedirected) operation.outcome = 'notDone';
   else operation.outcome = outcome.type === 'threw' ? 'done' : outcome.type;
-  if (outcome.type === 'done' && !isRefused) {
+  if (outcome.type === 'done' && !isRedirected) {
     operation.output = jsonCodec.decode(outcome.bytes) as R;
   }
 }

@@ -5,14 +5,14 @@
 
 type Outcome<T> = { readonly value: T } | { readonly reason: unknown };
 
-export class PromptPromise<T> implements Promise<T> {
+export class SyncPromise<T> implements Promise<T> {
   readonly [Symbol.toStringTag] = 'PromptPromise';
   #outcome: Outcome<T> | undefined;
-  readonly #waiting: ((outcome: Outcome<T>) => void)[] = [];
+  readonly #callbacks: ((outcome: Outcome<T>) => void)[] = [];
 
   /** Calls `executor` immediately, like the `Promise` constructor. */
-  constructor(begin: (resolve: (value: T) => void, reject: (reason: unknown) => void) => void) {
-    begin(
+  constructor(executor: (resolve: (value: T) => void, reject: (reason: unknown) => void) => void) {
+    executor(
       (value) => this.#settle({ value }),
       (reason) => this.#settle({ reason }),
     );
@@ -23,22 +23,22 @@ export class PromptPromise<T> implements Promise<T> {
   then<A = T, B = never>(
     fulfilled?: ((value: T) => A | PromiseLike<A>) | null,
     rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
-  ): PromptPromise<A | B> {
-    return new PromptPromise<A | B>((resolve, reject) => {
-      const goOn = (next: () => A | B | PromiseLike<A | B>) => {
+  ): SyncPromise<A | B> {
+    return new SyncPromise<A | B>((resolve, reject) => {
+      const runHandler = (handler: () => A | B | PromiseLike<A | B>) => {
         try {
-          const answer = next();
-          if (isPromise(answer)) answer.then(resolve, reject);
-          else resolve(answer);
+          const result = handler();
+          if (isPromise(result)) result.then(resolve, reject);
+          else resolve(result);
         } catch (error) {
           reject(error);
         }
       };
-      this.#when((outcome) => {
+      this.#onSettled((outcome) => {
         if ('value' in outcome) {
           const { value } = outcome;
-          goOn(() => (fulfilled ? fulfilled(value) : (value as unknown as A)));
-        } else if (rejected) goOn(() => rejected(outcome.reason));
+          runHandler(() => (fulfilled ? fulfilled(value) : (value as unknown as A)));
+        } else if (rejected) runHandler(() => rejected(outcome.reason));
         else reject(outcome.reason);
       });
     });
@@ -46,27 +46,27 @@ export class PromptPromise<T> implements Promise<T> {
 
   catch<B = never>(
     rejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
-  ): PromptPromise<T | B> {
+  ): SyncPromise<T | B> {
     return this.then(undefined, rejected);
   }
 
-  finally(settled?: (() => void) | null): PromptPromise<T> {
-    this.#when(() => settled?.());
+  finally(settled?: (() => void) | null): SyncPromise<T> {
+    this.#onSettled(() => settled?.());
     return this;
   }
 
-  #when(hear: (outcome: Outcome<T>) => void): void {
-    if (this.#outcome === undefined) this.#waiting.push(hear);
-    else hear(this.#outcome);
+  #onSettled(callback: (outcome: Outcome<T>) => void): void {
+    if (this.#outcome === undefined) this.#callbacks.push(callback);
+    else callback(this.#outcome);
   }
 
   #settle(outcome: Outcome<T>): void {
     if (this.#outcome !== undefined) return;
     this.#outcome = outcome;
-    for (const hear of this.#waiting.splice(0)) hear(outcome);
+    for (const callback of this.#callbacks.splice(0)) callback(outcome);
   }
 }
 
-function isPromise<T>(answer: T | PromiseLike<T>): answer is PromiseLike<T> {
-  return typeof (answer as Partial<PromiseLike<T>> | undefined)?.then === 'function';
+function isPromise<T>(result: T | PromiseLike<T>): result is PromiseLike<T> {
+  return typeof (result as Partial<PromiseLike<T>> | undefined)?.then === 'function';
 }

@@ -19,8 +19,9 @@ function sums({ group, execute }: GroupServer): StateMachine<number, number, unk
       sum = jsonCodec.decode(Uint8Array.from([...chunks].flatMap((chunk) => [...chunk]))) as number;
     },
     lead(office: Office<number>) {
-      const again = () => void office.clock.schedule(everyMs, add);
-      const add = () => void execute('east', 1).then(() => office.propose(1, again), again);
+      const scheduleNext = () => void office.clock.schedule(everyMs, add);
+      const add = () =>
+        void execute('east', 1).then(() => office.propose(1, scheduleNext), scheduleNext);
       if (group === 'west') add();
       return () => {};
     },
@@ -102,7 +103,7 @@ describe('groups on one virtual clock', () => {
 
 describe('a client', () => {
   /** West redirects to east, and east at first asks the client to retry. */
-  const elsewhere = ({ group }: GroupServer): StateMachine<number, string, unknown, string> => ({
+  const redirecting = ({ group }: GroupServer): StateMachine<number, string, unknown, string> => ({
     apply: (_, { index }) => (group === 'west' ? 'east' : index < 5 ? 'again' : 'done'),
     snapshot: () => [],
     restore: () => {},
@@ -111,12 +112,12 @@ describe('a client', () => {
   it('follows redirects, retries, and caches the owner', () => {
     const groups = new SimulatedGroups<number, string>({
       schedule: benignGroups(['west', 'east'], 3, 3_000),
-      stateMachine: elsewhere,
+      stateMachine: redirecting,
       directions: {
         partOf: () => 0,
         whereInstead(outcome) {
-          const answer = outcome.type === 'done' ? jsonCodec.decode(outcome.bytes) : undefined;
-          return answer === 'east' ? 'east' : answer === 'again' ? '' : undefined;
+          const result = outcome.type === 'done' ? jsonCodec.decode(outcome.bytes) : undefined;
+          return result === 'east' ? 'east' : result === 'again' ? '' : undefined;
         },
       },
     });

@@ -16,8 +16,8 @@ import { VirtualClock } from '../time/virtualClock.js';
 import { type Directions, GroupClients } from './groupClients.js';
 import type { GroupsLaw, GroupsWatch } from './groupsLaw.js';
 import type { GroupsSchedule } from './groupsSchedule.js';
-import type { PromptPromise } from './promptPromise.js';
-import { Ways } from './ways.js';
+import type { SyncPromise } from './promptPromise.js';
+import { GroupLinks } from './ways.js';
 
 /** The server for which a state machine is created. */
 export interface GroupServer {
@@ -27,7 +27,7 @@ export interface GroupServer {
    * Executes a command once in another group. Rejects if the outcome is unknown. The request is
    * abandoned when this server's process ends.
    */
-  readonly execute: (group: string, command: unknown) => PromptPromise<unknown>;
+  readonly execute: (group: string, command: unknown) => SyncPromise<unknown>;
 }
 
 export interface SimulatedGroupsOptions<C> {
@@ -45,29 +45,29 @@ export interface SimulatedGroupsOptions<C> {
 }
 
 /** The poll interval for pending work at the end of a run, in virtual ms. */
-const lookMs = 20;
+const pollMs = 20;
 /** The minimum time that pending work gets to finish at the end of a run, in virtual ms. */
-const patienceMs = 6_000;
+const drainTimeoutMs = 6_000;
 
 export class SimulatedGroups<C = any, R = any> {
   readonly #options: SimulatedGroupsOptions<C>;
   readonly #clock = new VirtualClock();
   readonly #groups = new Map<string, Simulation<C, R>>();
-  readonly #ways: Ways;
+  readonly #links: GroupLinks;
   readonly #clients: GroupClients<C, R>;
   readonly #watches: readonly { readonly law: GroupsLaw; readonly watch: GroupsWatch }[];
   readonly #violations: Violation[] = [];
   /** The groups that made progress once the faults had ended. */
-  readonly #fit = new Set<string>();
+  readonly #recoveredGroups = new Set<string>();
 
   constructor(options: SimulatedGroupsOptions<C>) {
     const { schedule, groupsLaws = [], directions } = options;
     this.#options = options;
     const [clock, groups] = [this.#clock, this.#groups];
     this.#watches = groupsLaws.map((law) => ({ law, watch: law.watch() }));
-    this.#ways = new Ways(clock, groups);
-    for (const [place, name] of schedule.groups.entries())
-      groups.set(name, this.#found(name, place));
+    this.#links = new GroupLinks(clock, groups);
+    for (const [groupIndex, name] of schedule.groups.entries())
+      groups.set(name, this.#createGroup(name, groupIndex));
     this.#clients = new GroupClients({ clock, groups, directions, first: schedule.groups[0]! });
     for (const item of schedule.load) clock.schedule(item.at, () => this.#clients.request(item));
     for (const { at, dur, group } of schedule.cutOffs ?? []) {
@@ -105,13 +105,13 @@ export class SimulatedGroups<C = any, R = any> {
   }
 
   /** Issues a client request now, and calls `done` with its outcome. */
-  request(...asked: Parameters<GroupClients<C, R>['request']>): void {
-    this.#clients.request(...asked);
+  request(...args: Parameters<GroupClients<C, R>['request']>): void {
+    this.#clients.request(...args);
   }
 
   /** Partitions a group from all other groups. Returns the function that heals the partition. */
   cutOff(group: string): Heal {
-    return this.#ways.cutOff(group);
+    return this.#links.cutOff(group);
   }
 
   /** Runs one event. Returns false if there was none or an invariant is violated. */
@@ -121,7 +121,11 @@ export class SimulatedGroups<C = any, R = any> {
 
   /** Runs until the given virtual time, or the first violation. */
   runUntil(ms: number): void {
-    for (let at = this.#clock.nextMs; at !== undefined && at <= ms; at = this.#clock.nextMs) {
+    for (
+      let nextMs = this.#clock.nextMs;
+      nextMs !== undefined && nextMs <= ms;
+      nextMs = this.#clock.nextMs
+    ) {
       if (!this.step()) return;
     }
     if (this.violation === undefined) this.#clock.runUntil(ms);
@@ -131,9 +135,9 @@ export class SimulatedGroups<C = any, R = any> {
   finish(): void {
     const { forMs, quietMs = 0 } = this.#options.schedule;
     this.runUntil(forMs);
-    if (quietMs > 0) this.#leaveAlone(quietMs);
+    if (quietMs > 0) this.#runWithoutFaults(quietMs);
     for (const group of this.#groups.values()) if (this.violation === undefined) group.end();
-    this.#ask((watch) => watch.ended?.(this.#clients.history));
+    this.#check((watch) => watch.ended?.(this.#clients.history));
   }
 
   /** The combined result of all groups so far. */
@@ -155,22 +159,24 @@ export class SimulatedGroups<C = any, R = any> {
     };
   }
 
-  #found(group: string, place: number): Simulation<C, R> {
+  #createGroup(group: string, groupIndex: number): Simulation<C, R> {
     const { schedule, seed = 0, laws = [], machine, stateMachine } = this.#options;
     const machines = new Map<ServerId, StateMachine<any, any, any, any>>();
     const windows = schedule.windows.filter((window) => window.group === group);
-    const watching = this.#watches.map(({ law, watch }) => within(law, watch, group, machines));
-    const fitness = fitnessOf(() => this.#fit.add(group));
+    const groupObservers = this.#watches.map(({ law, watch }) =>
+      observeGroup(law, watch, group, machines),
+    );
+    const recoveryObserver = recoveryObserverOf(() => this.#recoveredGroups.add(group));
     return new Simulation<C, R>(
       {
         schedule: { ...schedule, windows, load: [] },
-        seed: draw(seed, purposes.group, place, 0),
+        seed: draw(seed, purposes.group, groupIndex, 0),
         stateMachine: (id) => {
-          const made = stateMachine({ group, id, execute: this.#ways.from(group, id) });
-          machines.set(id, made);
-          return made;
+          const instance = stateMachine({ group, id, execute: this.#links.connect(group, id) });
+          machines.set(id, instance);
+          return instance;
         },
-        laws: [...laws, ...watching, fitness],
+        laws: [...laws, ...groupObservers, recoveryObserver],
         machine,
       },
       this.#clock,
@@ -178,22 +184,23 @@ export class SimulatedGroups<C = any, R = any> {
   }
 
   /** Stops injecting faults, lets pending work and clients finish, and checks liveness. */
-  #leaveAlone(quietMs: number): void {
+  #runWithoutFaults(quietMs: number): void {
     for (const group of this.#groups.values()) {
       if (this.violation === undefined) group.leaveAlone(quietMs);
     }
-    const untilMs = this.nowMs + Math.max(quietMs, patienceMs);
+    const untilMs = this.nowMs + Math.max(quietMs, drainTimeoutMs);
     const isWaiting = () =>
       this.#clients.unsettled.length > 0 || this.#watches.some(({ watch }) => watch.isWaiting?.());
     while (this.violation === undefined && this.nowMs < untilMs && isWaiting()) {
-      this.runUntil(this.nowMs + lookMs);
+      this.runUntil(this.nowMs + pollMs);
     }
-    if (this.#fit.size === this.#groups.size) this.#ask((watch) => watch.allLeftAlone?.());
+    if (this.#recoveredGroups.size === this.#groups.size)
+      this.#check((watch) => watch.allLeftAlone?.());
   }
 
-  #ask(about: (watch: GroupsWatch) => string | undefined): void {
+  #check(hook: (watch: GroupsWatch) => string | undefined): void {
     for (const { law, watch } of this.#watches) {
-      const detail = this.violation === undefined ? about(watch) : undefined;
+      const detail = this.violation === undefined ? hook(watch) : undefined;
       if (detail === undefined) continue;
       const { name, sentence } = law;
       this.#violations.push({ law: name, sentence, detail, at: this.nowMs, server: 'everybody' });
@@ -209,7 +216,7 @@ export function simulateGroups<C>(options: SimulatedGroupsOptions<C>): Run {
 }
 
 /** Adapts a cross-group checker to observe the entries applied in one group. */
-function within(
+function observeGroup(
   { name, sentence }: GroupsLaw,
   watch: GroupsWatch,
   group: string,
@@ -227,32 +234,33 @@ function within(
 }
 
 /** A pseudo-invariant that only records whether a group made progress after the faults ended. */
-function fitnessOf(note: () => void): Law {
+function recoveryObserverOf(onRecovered: () => void): Law {
   const leftAlone = (tookMs: number | undefined) => {
-    if (tookMs !== undefined) note();
+    if (tookMs !== undefined) onRecovered();
     return undefined;
   };
   return { name: 'Fitness', sentence: '', watch: () => ({ leftAlone, sometimes: {} }) };
 }
 
 function faultsOf(runs: readonly Run[]): Record<string, FaultCount> {
-  const all: Record<string, FaultCount> = {};
+  const totals: Record<string, FaultCount> = {};
   for (const { faults } of runs) {
     for (const [kind, { fired, mattered }] of Object.entries(faults)) {
-      const count = (all[kind] ??= { fired: 0, mattered: 0 });
+      const count = (totals[kind] ??= { fired: 0, mattered: 0 });
       count.fired += fired;
       count.mattered += mattered;
     }
   }
-  return all;
+  return totals;
 }
 
 function sometimesOf(
   parts: readonly { readonly sometimes: Readonly<Record<string, number>> }[],
 ): Record<string, number> {
-  const all: Record<string, number> = {};
+  const totals: Record<string, number> = {};
   for (const { sometimes } of parts) {
-    for (const [what, count] of Object.entries(sometimes)) all[what] = (all[what] ?? 0) + count;
+    for (const [situation, count] of Object.entries(sometimes))
+      totals[situation] = (totals[situation] ?? 0) + count;
   }
-  return all;
+  return totals;
 }

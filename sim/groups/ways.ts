@@ -8,10 +8,10 @@ import type { Simulation } from '../simulation.js';
 import { rightClock } from '../time/rightClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { GroupClient, type GroupClientOptions } from './groupClient.js';
-import { PromptPromise } from './promptPromise.js';
+import { SyncPromise } from './promptPromise.js';
 
 /** Server processes use client numbers from here on, in one block of this size per incarnation. */
-const numbersFrom = 1_024;
+const clientNumberBase = 1_024;
 
 /**
  * The timeout for requests between groups, in virtual ms. It is shorter than in production, so that
@@ -19,10 +19,10 @@ const numbersFrom = 1_024;
  */
 const timeoutMs = 250;
 
-export class Ways {
+export class GroupLinks {
   readonly #clock: VirtualClock;
   readonly #groups: ReadonlyMap<string, Simulation<any, any>>;
-  readonly #how: Pick<GroupClientOptions, 'codec' | 'beside'>;
+  readonly #clientOptions: Pick<GroupClientOptions, 'codec' | 'beside'>;
   readonly #cutOffs = new Set<{ readonly group: string }>();
   /** The number of processes that each server has started. */
   readonly #processes = new Map<string, number>();
@@ -30,11 +30,11 @@ export class Ways {
   constructor(
     clock: VirtualClock,
     groups: ReadonlyMap<string, Simulation<any, any>>,
-    how: Pick<GroupClientOptions, 'codec' | 'beside'> = {},
+    clientOptions: Pick<GroupClientOptions, 'codec' | 'beside'> = {},
   ) {
     this.#clock = clock;
     this.#groups = groups;
-    this.#how = how;
+    this.#clientOptions = clientOptions;
   }
 
   /** Partitions a group from all other groups, until the returned function is called. */
@@ -46,37 +46,37 @@ export class Ways {
    * Returns the `execute` function for the process that is about to start on a server. It handles
    * responses only while the process runs, and stops retrying when the process ends.
    */
-  from(group: string, id: ServerId): (to: string, command: unknown) => PromptPromise<unknown> {
-    const machine = `${group} ${id}`;
-    const life = (this.#processes.get(machine) ?? 0) + 1;
-    this.#processes.set(machine, life);
-    let way: GroupClient | undefined;
+  connect(group: string, id: ServerId): (to: string, command: unknown) => SyncPromise<unknown> {
+    const serverKey = `${group} ${id}`;
+    const incarnation = (this.#processes.get(serverKey) ?? 0) + 1;
+    this.#processes.set(serverKey, incarnation);
+    let client: GroupClient | undefined;
     return (to, command) => {
-      way ??= this.#wayOf(group, id, life);
-      return answerOf(way, to, command, this.#how.codec);
+      client ??= this.#createClient(group, id, incarnation);
+      return executeIn(client, to, command, this.#clientOptions.codec);
     };
   }
 
-  #wayOf(from: string, id: ServerId, life: number): GroupClient {
+  #createClient(from: string, id: ServerId, incarnation: number): GroupClient {
     const groups = this.#groups;
     const host = groups.get(from)!.servers.find((server) => server.id === id)!;
-    const place = [...groups.keys()].indexOf(from) * 8 + host.number;
+    const serverIndex = [...groups.keys()].indexOf(from) * 8 + host.number;
     const { actor } = host;
     /** Runs a callback when the process is not paused, unless it has ended. */
-    const hear = (run: () => void) => {
+    const runInProcess = (run: () => void) => {
       if (host.actor === actor) host.whenRunning(() => host.actor === actor && run());
     };
-    const right = rightClock(this.#clock);
+    const baseClock = rightClock(this.#clock);
     const clock: Clock = {
-      ...right,
-      schedule: (ms, run) => right.schedule(ms, () => hear(run)),
-      defer: (run) => right.defer(() => hear(run)),
+      ...baseClock,
+      schedule: (ms, run) => baseClock.schedule(ms, () => runInProcess(run)),
+      defer: (run) => baseClock.defer(() => runInProcess(run)),
     };
     const isCutOff = (to: string) =>
       [...this.#cutOffs].some(({ group }) => group === from || group === to);
     return new GroupClient({
-      ...this.#how,
-      client: numbersFrom * life + place,
+      ...this.#clientOptions,
+      client: clientNumberBase * incarnation + serverIndex,
       groups,
       clock,
       timeoutMs,
@@ -85,14 +85,14 @@ export class Ways {
   }
 }
 
-function answerOf(
-  way: GroupClient,
+function executeIn(
+  client: GroupClient,
   to: string,
   command: unknown,
   codec = jsonCodec,
-): PromptPromise<unknown> {
-  return new PromptPromise((resolve, reject) => {
-    way.ask(to, 'command', command, (outcome) => {
+): SyncPromise<unknown> {
+  return new SyncPromise((resolve, reject) => {
+    client.send(to, 'command', command, (outcome) => {
       if (outcome.type === 'done') resolve(codec.decode(outcome.bytes));
       else reject(new Error(outcome.type === 'threw' ? outcome.message : outcome.reason));
     });

@@ -9,9 +9,9 @@ import type { ListStep, ListValue, Transaction } from './transaction.js';
  * Builds a history of concurrent or sequential transactions. `x+1` appends 1 to x, `y=1,2` reads
  * [1, 2] from y, and a trailing `!` marks an aborted transaction.
  */
-function history(isAtOnce: boolean, ...texts: readonly string[]): Transaction[] {
+function history(isConcurrent: boolean, ...texts: readonly string[]): Transaction[] {
   return texts.map((text, client) => {
-    const isUndone = text.endsWith('!');
+    const isAborted = text.endsWith('!');
     const words = text.replace('!', '').trim().split(' ');
     const steps = words.map((word): ListStep => {
       const [key, value] = word.split(/[+=]/u);
@@ -23,8 +23,8 @@ function history(isAtOnce: boolean, ...texts: readonly string[]): Transaction[] 
       const [, values] = word.split('=');
       return values === undefined ? null : values.split(',').filter(Boolean).map(Number);
     });
-    const [called, returned] = isAtOnce ? [0, 100] : [10 * client, 10 * client + 5];
-    const outcome = isUndone ? 'notDone' : 'done';
+    const [called, returned] = isConcurrent ? [0, 100] : [10 * client, 10 * client + 5];
+    const outcome = isAborted ? 'notDone' : 'done';
     return { client, input: { steps }, output, called, returned, outcome };
   });
 }
@@ -75,54 +75,57 @@ describe('transactions', () => {
 
   it('that ran serially are accepted, however their calls overlap', () => {
     const step = fc.record({ isRead: fc.boolean(), key: fc.constantFrom('x', 'y', 'z') });
-    const one = fc.record({
+    const transaction = fc.record({
       steps: fc.array(step, { minLength: 1, maxLength: 4 }),
       early: fc.nat(50),
       late: fc.nat(50),
     });
-    const holds = fc.property(fc.array(one, { maxLength: 40, size: 'max' }), (all) => {
-      expect(checkTransactions(serial(all)).verdict).toBe('strictlySerializable');
-    });
-    fc.assert(holds, { seed: 1, numRuns: 200 });
+    const property = fc.property(
+      fc.array(transaction, { maxLength: 40, size: 'max' }),
+      (planned) => {
+        expect(checkTransactions(serialHistory(planned)).verdict).toBe('strictlySerializable');
+      },
+    );
+    fc.assert(property, { seed: 1, numRuns: 200 });
   });
 
   it('are rejected if a read misses completed appends', () => {
-    const all = Array.from({ length: 2_000 }, (_, i) => ({
+    const planned = Array.from({ length: 2_000 }, (_, i) => ({
       steps: [{ isRead: i % 2 === 0, key: 'xyz'[i % 3]! }],
       early: i % 30,
       late: i % 20,
     }));
-    const good = serial(all);
+    const good = serialHistory(planned);
     expect(checkTransactions(good).verdict).toBe('strictlySerializable');
-    const forgetful = good.map((transaction, i) => {
+    const withStaleRead = good.map((transaction, i) => {
       const [list] = transaction.output!;
       return i === 1_000 && list !== null
         ? { ...transaction, output: [list!.slice(0, -60)] }
         : transaction;
     });
-    expect(checkTransactions(forgetful)).toMatchObject({ anomaly: 'stale read' });
+    expect(checkTransactions(withStaleRead)).toMatchObject({ anomaly: 'stale read' });
   });
 });
 
-interface Planned {
+interface PlannedTransaction {
   readonly steps: readonly { readonly isRead: boolean; readonly key: string }[];
   readonly early: number;
   readonly late: number;
 }
 
 /** The history of a correct store that runs the transactions in order, one every 10 ms. */
-function serial(planned: readonly Planned[]): Transaction[] {
+function serialHistory(planned: readonly PlannedTransaction[]): Transaction[] {
   const lists = new Map<string, ListValue[]>();
   let value = 0;
   return planned.map(({ steps, early, late }, client) => {
-    const taken = steps.map(({ isRead, key }) => {
+    const executed = steps.map(({ isRead, key }) => {
       const list = lists.get(key) ?? [];
       if (isRead) return { step: { type: 'read', key } as const, answer: list };
       lists.set(key, [...list, ++value]);
       return { step: { type: 'append', key, value } as const, answer: null };
     });
-    const input = { steps: taken.map(({ step }) => step) };
-    const output = taken.map(({ answer }) => answer);
+    const input = { steps: executed.map(({ step }) => step) };
+    const output = executed.map(({ answer }) => answer);
     const at = 10 * client;
     return { client, input, output, called: at - early, returned: at + late, outcome: 'done' };
   });

@@ -7,23 +7,23 @@
  * have to search over possible orders.
  */
 import type { AnomalyName, TransactionVerdict, Why, WitnessStep } from './anomaly.js';
-import { components, type Link, shortestCycle } from './cycles.js';
-import { edgeKind, type Graph, graphOf, isPassage } from './graph.js';
+import { type CycleStep, findComponents, shortestCycle } from './cycles.js';
+import { edgeKind, type Graph, graphOf, isAuxiliaryEdge } from './graph.js';
 import type { Transaction } from './transaction.js';
 import { versionsOf } from './versions.js';
 
 const { 'written over': ww, read: wr, 'not seen': rw, time } = edgeKind;
 
 /** Cycle classes, most severe first: the edge kinds allowed for the first and the other edges. */
-const classes: readonly {
+const cycleClasses: readonly {
   readonly first: number;
   readonly rest: number;
   readonly nameOf: (cycle: readonly WitnessStep[]) => AnomalyName;
 }[] = [
   { first: ww, rest: ww, nameOf: () => 'dirty write' },
   { first: ww | wr, rest: ww | wr, nameOf: () => 'circular information flow' },
-  { first: rw, rest: ww | wr, nameOf: singleName },
-  { first: rw, rest: ww | wr | rw, nameOf: severalName },
+  { first: rw, rest: ww | wr, nameOf: classifySingleAntiDependency },
+  { first: rw, rest: ww | wr | rw, nameOf: classifyAntiDependencies },
   { first: ww | wr, rest: ww | wr | time, nameOf: () => 'order against time' },
   { first: rw, rest: ww | wr | rw | time, nameOf: () => 'stale read' },
 ];
@@ -33,52 +33,52 @@ export function checkTransactions(history: readonly Transaction[]): TransactionV
   const versions = versionsOf(history);
   if ('anomaly' in versions) {
     const { anomaly, transaction, explanation } = versions;
-    const line = `${nameIn(history, transaction)} ${explanation}`;
+    const line = `${transactionName(history, transaction)} ${explanation}`;
     return { verdict: 'violated', anomaly, explanation: line, witness: [] };
   }
   const graph = graphOf(history, versions);
-  const isOnCycle = components(graph, ww | wr | rw | time).some((component) => component >= 0);
+  const isOnCycle = findComponents(graph, ww | wr | rw | time).some((component) => component >= 0);
   if (!isOnCycle) return { verdict: 'strictlySerializable' };
-  for (const { first, rest, nameOf } of classes) {
+  for (const { first, rest, nameOf } of cycleClasses) {
     const cycle = shortestCycle(graph, first, rest);
     if (cycle === undefined) continue;
     const witness = witnessOf(graph, cycle);
     const anomaly = nameOf(witness);
-    return { verdict: 'violated', anomaly, explanation: explained(history, witness), witness };
+    return { verdict: 'violated', anomaly, explanation: explainCycle(history, witness), witness };
   }
   return { verdict: 'strictlySerializable' };
 }
 
-function singleName(cycle: readonly WitnessStep[]): AnomalyName {
+function classifySingleAntiDependency(cycle: readonly WitnessStep[]): AnomalyName {
   const [first, second] = cycle;
   const isUpdate =
     cycle.length === 2 && second!.why === 'written over' && first!.key === second!.key;
   return isUpdate ? 'lost update' : 'read skew';
 }
 
-function severalName(cycle: readonly WitnessStep[]): AnomalyName {
-  const unseen = cycle.filter(({ why }) => why === 'not seen').length;
-  if (cycle.length === 2 && unseen === 2) return 'write skew';
+function classifyAntiDependencies(cycle: readonly WitnessStep[]): AnomalyName {
+  const antiDependencyCount = cycle.filter(({ why }) => why === 'not seen').length;
+  if (cycle.length === 2 && antiDependencyCount === 2) return 'write skew';
   const isFork =
-    unseen === 2 &&
+    antiDependencyCount === 2 &&
     cycle.length === 4 &&
     cycle.every(({ why }, i) => why !== cycle[(i + 1) % 4]!.why);
   return isFork ? 'long fork' : 'anti-dependency cycle';
 }
 
 /** Converts a cycle into its transactions, skipping the auxiliary nodes. */
-function witnessOf(graph: Graph, cycle: readonly Link[]): readonly WitnessStep[] {
+function witnessOf(graph: Graph, cycle: readonly CycleStep[]): readonly WitnessStep[] {
   return cycle.flatMap(({ node, edge }): WitnessStep[] => {
     if (node >= graph.transactions) return [];
-    const why = whyOf(graph.kinds[edge]!);
-    const key = graph.keys[graph.about[edge]!];
+    const why = dependencyOf(graph.kinds[edge]!);
+    const key = graph.keys[graph.keyIndexes[edge]!];
     return [{ transaction: node, why, ...(key === undefined ? {} : { key }) }];
   });
 }
 
-function whyOf(kind: number): Why {
-  const found = Object.entries(edgeKind).find(([, bit]) => !isPassage(kind) && kind === bit);
-  return found![0] as Why;
+function dependencyOf(kind: number): Why {
+  const entry = Object.entries(edgeKind).find(([, bit]) => !isAuxiliaryEdge(kind) && kind === bit);
+  return entry![0] as Why;
 }
 
 const reasons: Readonly<Record<Why, (other: string, key: string) => string>> = {
@@ -88,16 +88,16 @@ const reasons: Readonly<Record<Why, (other: string, key: string) => string>> = {
   time: (other) => `${other} began after it had ended`,
 };
 
-function explained(history: readonly Transaction[], witness: readonly WitnessStep[]): string {
+function explainCycle(history: readonly Transaction[], witness: readonly WitnessStep[]): string {
   const lines = witness.map(({ transaction, why, key = '' }, i) => {
     const other = witness[(i + 1) % witness.length]!.transaction;
-    const reason = reasons[why](nameIn(history, other), key);
-    return `${nameIn(history, transaction)} comes first, since ${reason}`;
+    const reason = reasons[why](transactionName(history, other), key);
+    return `${transactionName(history, transaction)} comes first, since ${reason}`;
   });
   return lines.join('; but ');
 }
 
 /** Names a transaction by its 1-based position in the history. */
-function nameIn(history: readonly Transaction[], place: number): string {
-  return `transaction ${place + 1} of client ${history[place]!.client}`;
+function transactionName(history: readonly Transaction[], index: number): string {
+  return `transaction ${index + 1} of client ${history[index]!.client}`;
 }

@@ -19,7 +19,7 @@ export const edgeKind: Readonly<Record<Why, number>> = {
   time: 8,
 };
 /** Marks an edge that leaves an auxiliary node. */
-const passage = 16;
+const auxiliaryEdge = 16;
 
 export interface Graph {
   /** The number of transactions. They are the first nodes, in history order. */
@@ -30,24 +30,24 @@ export interface Graph {
   readonly targets: Int32Array;
   readonly kinds: Uint8Array;
   /** For each edge, the index of its key in `keys`, or -1. */
-  readonly about: Int32Array;
+  readonly keyIndexes: Int32Array;
   readonly keys: readonly string[];
 }
 
-export const isPassage = (kind: number): boolean => (kind & passage) !== 0;
+export const isAuxiliaryEdge = (kind: number): boolean => (kind & auxiliaryEdge) !== 0;
 
 class Edges {
   readonly from: number[] = [];
   readonly to: number[] = [];
   readonly kinds: number[] = [];
-  readonly about: number[] = [];
+  readonly keyIndexes: number[] = [];
 
-  add(from: number, to: number, kind: number, about: number): void {
+  add(from: number, to: number, kind: number, keyIndex: number): void {
     if (from === to) return;
     this.from.push(from);
     this.to.push(to);
     this.kinds.push(kind);
-    this.about.push(about);
+    this.keyIndexes.push(keyIndex);
   }
 }
 
@@ -58,35 +58,36 @@ export function graphOf(
   const edges = new Edges();
   const keys = [...versions.keys()];
   let nodes = history.length;
-  for (const [about, key] of keys.entries()) {
-    addVersions(edges, versions.get(key)!, about, nodes);
+  for (const [keyIndex, key] of keys.entries()) {
+    addVersions(edges, versions.get(key)!, keyIndex, nodes);
     nodes++;
   }
   nodes = addTime(edges, history, nodes);
-  return { transactions: history.length, nodes, keys, ...packed(edges, nodes) };
+  return { transactions: history.length, nodes, keys, ...toSparseRows(edges, nodes) };
 }
 
 /** Adds one key's dependencies. `end` is the auxiliary node after its last observed version. */
-function addVersions(edges: Edges, versions: KeyVersions, about: number, end: number): void {
+function addVersions(edges: Edges, versions: KeyVersions, keyIndex: number, end: number): void {
   const { writers, readers, unseen } = versions;
-  for (const [place, writer] of writers.entries()) {
-    const next = writers[place + 1];
-    if (next !== undefined) edges.add(writer, next, edgeKind['written over'], about);
-    for (const reader of readers[place + 1] ?? []) edges.add(writer, reader, edgeKind.read, about);
+  for (const [index, writer] of writers.entries()) {
+    const next = writers[index + 1];
+    if (next !== undefined) edges.add(writer, next, edgeKind['written over'], keyIndex);
+    for (const reader of readers[index + 1] ?? [])
+      edges.add(writer, reader, edgeKind.read, keyIndex);
   }
   const last = writers.at(-1);
   // A reader that is also an unobserved writer must not precede itself.
   const isUnseen = new Set(unseen);
   if (unseen.length > 0 && last !== undefined) {
-    edges.add(last, end, edgeKind['written over'], about);
+    edges.add(last, end, edgeKind['written over'], keyIndex);
   }
-  for (const writer of unseen) edges.add(end, writer, passage, about);
-  for (const [place, all] of readers.entries()) {
-    const next = writers[place] ?? (unseen.length > 0 ? end : undefined);
+  for (const writer of unseen) edges.add(end, writer, auxiliaryEdge, keyIndex);
+  for (const [index, versionReaders] of readers.entries()) {
+    const next = writers[index] ?? (unseen.length > 0 ? end : undefined);
     if (next === undefined) continue;
-    for (const reader of all ?? []) {
+    for (const reader of versionReaders ?? []) {
       if (next !== end || !isUnseen.has(reader)) {
-        edges.add(reader, next, edgeKind['not seen'], about);
+        edges.add(reader, next, edgeKind['not seen'], keyIndex);
       }
     }
   }
@@ -94,36 +95,40 @@ function addVersions(edges: Edges, versions: KeyVersions, about: number, end: nu
 
 /** Adds the real-time edges, and returns the new node count. */
 function addTime(edges: Edges, history: readonly Transaction[], first: number): number {
-  const ended = history.flatMap((one, place) => (isDone(one) ? [place] : []));
-  ended.sort((a, b) => history[a]!.returned! - history[b]!.returned!);
-  const begun = history
-    .map((_, place) => place)
+  const byEndTime = history.flatMap((transaction, index) => (isDone(transaction) ? [index] : []));
+  byEndTime.sort((a, b) => history[a]!.returned! - history[b]!.returned!);
+  const byStartTime = history
+    .map((_, index) => index)
     .sort((a, b) => history[a]!.called - history[b]!.called);
-  let at = 0;
-  for (const place of begun) {
-    while (at < ended.length && history[ended[at]!]!.returned! < history[place]!.called) {
-      edges.add(ended[at]!, first + at, edgeKind.time, -1);
-      if (at > 0) edges.add(first + at - 1, first + at, passage | edgeKind.time, -1);
-      at++;
+  let endedCount = 0;
+  for (const index of byStartTime) {
+    while (
+      endedCount < byEndTime.length &&
+      history[byEndTime[endedCount]!]!.returned! < history[index]!.called
+    ) {
+      edges.add(byEndTime[endedCount]!, first + endedCount, edgeKind.time, -1);
+      if (endedCount > 0)
+        edges.add(first + endedCount - 1, first + endedCount, auxiliaryEdge | edgeKind.time, -1);
+      endedCount++;
     }
-    if (at > 0) edges.add(first + at - 1, place, passage | edgeKind.time, -1);
+    if (endedCount > 0) edges.add(first + endedCount - 1, index, auxiliaryEdge | edgeKind.time, -1);
   }
-  return first + at;
+  return first + endedCount;
 }
 
 /** Converts the edge list into compressed sparse rows. */
-function packed({ from, to, kinds, about }: Edges, nodes: number) {
+function toSparseRows({ from, to, kinds, keyIndexes }: Edges, nodes: number) {
   const starts = new Int32Array(nodes + 1);
   for (const node of from) starts[node + 1]!++;
   for (let node = 0; node < nodes; node++) starts[node + 1]! += starts[node]!;
   const next = starts.slice();
-  const [targets, abouts] = [new Int32Array(from.length), new Int32Array(from.length)];
+  const [targets, packedKeyIndexes] = [new Int32Array(from.length), new Int32Array(from.length)];
   const kindOf = new Uint8Array(from.length);
   for (const [edge, node] of from.entries()) {
-    const place = next[node]!++;
-    targets[place] = to[edge]!;
-    kindOf[place] = kinds[edge]!;
-    abouts[place] = about[edge]!;
+    const index = next[node]!++;
+    targets[index] = to[edge]!;
+    kindOf[index] = kinds[edge]!;
+    packedKeyIndexes[index] = keyIndexes[edge]!;
   }
-  return { starts, targets, kinds: kindOf, about: abouts };
+  return { starts, targets, kinds: kindOf, keyIndexes: packedKeyIndexes };
 }

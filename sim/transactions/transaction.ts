@@ -21,7 +21,7 @@ export type TransactionOutput = readonly (readonly ListValue[] | null)[];
 export type Transaction = Operation<TransactionInput, TransactionOutput>;
 
 /** A transaction's externally visible accesses to one key. */
-export interface Access {
+export interface KeyAccess {
   readonly key: string;
   /** The other transactions' values that it read, or undefined if it did not read the key. */
   readonly seen: readonly ListValue[] | undefined;
@@ -29,9 +29,9 @@ export interface Access {
 }
 
 /** Returns a transaction's accesses by key, or a description of an internal inconsistency. */
-export function accessesOf(transaction: Transaction): readonly Access[] | string {
+export function accessesOf(transaction: Transaction): readonly KeyAccess[] | string {
   const accesses = new Map<string, { seen?: readonly ListValue[]; appended: ListValue[] }>();
-  for (const [place, step] of transaction.input.steps.entries()) {
+  for (const [stepIndex, step] of transaction.input.steps.entries()) {
     const access = accesses.get(step.key) ?? { appended: [] };
     accesses.set(step.key, access);
     const { appended, seen } = access;
@@ -39,11 +39,11 @@ export function accessesOf(transaction: Transaction): readonly Access[] | string
       appended.push(step.value);
       continue;
     }
-    const read = isDone(transaction) ? transaction.output?.[place] : undefined;
+    const read = isDone(transaction) ? transaction.output?.[stepIndex] : undefined;
     if (read === undefined || read === null) continue;
     const others = read.slice(0, read.length - appended.length);
     const expected = [...(seen ?? others), ...appended];
-    if (!isSame(read, expected)) {
+    if (!isSameList(read, expected)) {
       return `reads ${listText(read)} of ${step.key}, and had to read ${listText(expected)}`;
     }
     access.seen = others;
@@ -51,8 +51,8 @@ export function accessesOf(transaction: Transaction): readonly Access[] | string
   return [...accesses].map(([key, { seen, appended }]) => ({ key, seen, appended }));
 }
 
-export function isSame(one: readonly ListValue[], other: readonly ListValue[]): boolean {
-  return one.length === other.length && one.every((value, i) => value === other[i]);
+export function isSameList(a: readonly ListValue[], b: readonly ListValue[]): boolean {
+  return a.length === b.length && a.every((value, i) => value === b[i]);
 }
 
 /** Formats a list, showing at most its last five values. */

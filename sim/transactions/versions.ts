@@ -1,6 +1,12 @@
 /** Infers the version order of each list from the reads. */
 import type { AnomalyName } from './anomaly.js';
-import { accessesOf, isSame, type ListValue, listText, type Transaction } from './transaction.js';
+import {
+  accessesOf,
+  isSameList,
+  type ListValue,
+  listText,
+  type Transaction,
+} from './transaction.js';
 
 /** The version history of one key. Transactions are identified by their history index. */
 export interface KeyVersions {
@@ -19,7 +25,7 @@ export interface BadRead {
   readonly explanation: string;
 }
 
-interface Key {
+interface KeyAccesses {
   readonly writerOf: Map<ListValue, number>;
   readonly reads: { transaction: number; seen: readonly ListValue[] }[];
 }
@@ -27,34 +33,34 @@ interface Key {
 export function versionsOf(
   history: readonly Transaction[],
 ): ReadonlyMap<string, KeyVersions> | BadRead {
-  const keys = new Map<string, Key>();
+  const keys = new Map<string, KeyAccesses>();
   /** For each transaction and key with several appends, the last appended value. */
   const lastOfWriter = new Map<string, ListValue>();
-  for (const [transaction, one] of history.entries()) {
-    const accesses = accessesOf(one);
+  for (const [transaction, operation] of history.entries()) {
+    const accesses = accessesOf(operation);
     if (typeof accesses === 'string') {
       return { anomaly: 'internal inconsistency', transaction, explanation: accesses };
     }
     for (const { key, seen, appended } of accesses) {
-      const known: Key = keys.get(key) ?? { writerOf: new Map(), reads: [] };
-      keys.set(key, known);
-      for (const value of appended) known.writerOf.set(value, transaction);
+      const keyAccesses: KeyAccesses = keys.get(key) ?? { writerOf: new Map(), reads: [] };
+      keys.set(key, keyAccesses);
+      for (const value of appended) keyAccesses.writerOf.set(value, transaction);
       if (appended.length > 1) lastOfWriter.set(`${transaction} ${key}`, appended.at(-1)!);
-      if (seen !== undefined) known.reads.push({ transaction, seen });
+      if (seen !== undefined) keyAccesses.reads.push({ transaction, seen });
     }
   }
   const versions = new Map<string, KeyVersions>();
   for (const [name, key] of keys) {
-    const found = ofKey(name, key, history, lastOfWriter);
-    if ('anomaly' in found) return found;
-    versions.set(name, found);
+    const keyVersions = versionsOfKey(name, key, history, lastOfWriter);
+    if ('anomaly' in keyVersions) return keyVersions;
+    versions.set(name, keyVersions);
   }
   return versions;
 }
 
-function ofKey(
+function versionsOfKey(
   name: string,
-  { writerOf, reads }: Key,
+  { writerOf, reads }: KeyAccesses,
   history: readonly Transaction[],
   lastOfWriter: ReadonlyMap<string, ListValue>,
 ): KeyVersions | BadRead {
@@ -64,25 +70,26 @@ function ofKey(
   );
   const readers: number[][] = [];
   for (const { transaction, seen } of reads) {
-    const bad = (anomaly: AnomalyName, why: string): BadRead => ({
+    const badRead = (anomaly: AnomalyName, problem: string): BadRead => ({
       anomaly,
       transaction,
-      explanation: `reads ${listText(seen)} of ${name}, ${why}`,
+      explanation: `reads ${listText(seen)} of ${name}, ${problem}`,
     });
     const last = seen.at(-1);
-    const stranger = seen.find((value) => !writerOf.has(value));
-    if (stranger !== undefined) {
-      return bad('incompatible order', `and nobody has appended ${stranger}`);
+    const unwrittenValue = seen.find((value) => !writerOf.has(value));
+    if (unwrittenValue !== undefined) {
+      return badRead('incompatible order', `and nobody has appended ${unwrittenValue}`);
     }
-    const undone = seen.find((value) => history[writerOf.get(value)!]!.outcome === 'notDone');
-    if (undone !== undefined) return bad('aborted read', `and ${undone} was taken back`);
-    if (!isSame(seen, longest.slice(0, seen.length)) || new Set(seen).size < seen.length) {
-      return bad('incompatible order', `and another one reads ${listText(longest)}`);
+    const abortedValue = seen.find((value) => history[writerOf.get(value)!]!.outcome === 'notDone');
+    if (abortedValue !== undefined)
+      return badRead('aborted read', `and ${abortedValue} was taken back`);
+    if (!isSameList(seen, longest.slice(0, seen.length)) || new Set(seen).size < seen.length) {
+      return badRead('incompatible order', `and another one reads ${listText(longest)}`);
     }
     const writersLast =
       last === undefined ? undefined : lastOfWriter.get(`${writerOf.get(last)} ${name}`);
     if (writersLast !== undefined && writersLast !== last) {
-      return bad('intermediate read', `without ${writersLast} of the same transaction`);
+      return badRead('intermediate read', `without ${writersLast} of the same transaction`);
     }
     (readers[seen.length] ??= []).push(transaction);
   }

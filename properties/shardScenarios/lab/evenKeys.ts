@@ -10,8 +10,8 @@ export function slotOf(key: string): number {
 /** Returns one key from each of `count` equal slot ranges. */
 export function evenKeys(count: number): readonly string[] {
   const keys = new Map<number, string>();
-  for (let number = 0; keys.size < count; number++) {
-    const key = `key ${number}`;
+  for (let candidate = 0; keys.size < count; candidate++) {
+    const key = `key ${candidate}`;
     const shard = Math.floor((slotOf(key) * count) / slotCount);
     if (!keys.has(shard)) keys.set(shard, key);
   }

@@ -7,12 +7,12 @@ import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import type { LabTime } from '../../../sim/scenarios/lab/labTime.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
-import { nameOf } from './groupNames.js';
+import { groupName } from './groupNames.js';
 import type { LabController } from './labController.js';
 
 /** A group that does not respond within this time, in ms, counts as not converged. */
-const silenceMs = 500;
-const lookMs = 20;
+const statusTimeoutMs = 500;
+const pollMs = 20;
 
 export class LabPlan {
   readonly #lab: LabTime;
@@ -57,8 +57,8 @@ export class LabPlan {
 
   /** The group to which a slot is assigned, in the given or the latest configuration. */
   ownerOf(slot: number, { ranges } = this.latest): number {
-    const owner = ownerOf(ranges, slot) ?? nameOf(0);
-    return this.#groups.findIndex((_, group) => nameOf(group) === owner);
+    const owner = ownerOf(ranges, slot) ?? groupName(0);
+    return this.#groups.findIndex((_, group) => groupName(group) === owner);
   }
 
   /** Waits until every group owns exactly its assigned shards. */
@@ -67,19 +67,19 @@ export class LabPlan {
   }
 
   *settling(): Task {
-    while (!(yield* this.#isSettled())) yield lookMs;
+    while (!(yield* this.#isSettled())) yield pollMs;
   }
 
   *#isSettled(): Task<boolean> {
     for (const [group, client] of this.#groups.entries()) {
-      const outcome = yield* client.ask('query', slotCodec.statusQuery, silenceMs);
+      const outcome = yield* client.ask('query', slotCodec.statusQuery, statusTimeoutMs);
       if (outcome.type !== 'done') return false;
       const { owned, open } = slotCodec.readAnswer(outcome.bytes) as ShardStatus;
-      const due = this.latest.ranges.filter((range) => range.group === nameOf(group));
-      const isDue = owned.every((own, i) => {
-        return own.first === due[i]?.first && own.last === due[i].last;
+      const assigned = this.latest.ranges.filter((range) => range.group === groupName(group));
+      const isAsAssigned = owned.every((range, i) => {
+        return range.first === assigned[i]?.first && range.last === assigned[i].last;
       });
-      if (open.length > 0 || owned.length !== due.length || !isDue) return false;
+      if (open.length > 0 || owned.length !== assigned.length || !isAsAssigned) return false;
     }
     return true;
   }

@@ -8,25 +8,25 @@ import { type ShardConfiguration, unplanned } from '../../../services/shards/sha
 import type { ShardsContext } from '../../../services/shards/shards.js';
 import { ScenarioFailed } from '../../../sim/scenarios/lab/scenarioFailed.js';
 
-export interface Planning {
+export interface PlannerAdapter {
   /** The codec of the cluster that holds the plan. */
   readonly codec: Codec;
   /** Encodes a plan event as a command. */
   readonly commandOf: (event: ShardsEvent) => unknown;
   readonly query: unknown;
   /** Extracts the configurations from a result, oldest first. Throws for a rejection. */
-  readonly configurationsIn: (answer: unknown) => readonly ShardConfiguration[];
+  readonly configurationsIn: (result: unknown) => readonly ShardConfiguration[];
 }
 
 const address = { machine: 'shards', key: 'plan' } as const;
 
 /** A standalone controller that replicates the `shards` statechart, as in the labs. */
-export const controllerPlans: Planning = {
+export const standaloneController: PlannerAdapter = {
   codec: jsonCodec,
   commandOf: (event) => ({ ...address, event }),
   query: address,
-  configurationsIn(answer) {
-    const view = answer as InstanceView | undefined;
+  configurationsIn(result) {
+    const view = result as InstanceView | undefined;
     if (view === undefined) return [unplanned];
     const { earlier, latest } = view.snapshot.context as unknown as ShardsContext;
     return [...earlier, latest];
@@ -34,14 +34,14 @@ export const controllerPlans: Planning = {
 };
 
 /** The first group's log holds the plan, which is the default without a controller. */
-export const firstGroupPlans: Planning = {
+export const firstGroupPlanner: PlannerAdapter = {
   codec: bytesCodec,
   commandOf: (event) => slotCodec.order({ order: 'plan', event }),
   query: slotCodec.statusQuery,
-  configurationsIn(answer) {
-    const given = slotCodec.readAnswer(answer);
-    if (given !== undefined && 'owned' in given) return [given.plan];
-    if (given?.verdict === 'planned') return [given.configuration];
-    throw new ScenarioFailed(given?.verdict === 'notPlanned' ? given.reason : 'no plan came');
+  configurationsIn(result) {
+    const response = slotCodec.readAnswer(result);
+    if (response !== undefined && 'owned' in response) return [response.plan];
+    if (response?.verdict === 'planned') return [response.configuration];
+    throw new ScenarioFailed(response?.verdict === 'notPlanned' ? response.reason : 'no plan came');
   },
 };

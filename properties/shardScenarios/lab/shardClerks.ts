@@ -12,22 +12,22 @@ import { CallHistory } from '../../../sim/scenarios/lab/callHistory.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
-import { commandOf, isQuery, valueOf } from './commandOf.js';
+import { commandOf, isQuery, parseReply } from './commandOf.js';
 import { slotOf } from './evenKeys.js';
-import { nameOf } from './groupNames.js';
+import { groupName } from './groupNames.js';
 import type { ShardLab } from './shardLab.js';
 
 /** The read timeout, in ms, after which a clerk reloads the plan. */
-const silenceMs = 500;
+const readTimeoutMs = 500;
 /** The delay before a retry or before following a redirect, in ms. */
-const comeBackMs = 5;
+const retryDelayMs = 5;
 /** The delay before reloading the plan after a redirect without a destination, in ms. */
-const lostMs = 50;
+const reloadDelayMs = 50;
 
 export class ShardClerks {
   readonly history: CallHistory;
   readonly #lab: ShardLab;
-  #made = 0;
+  #clerkCount = 0;
 
   constructor(lab: ShardLab) {
     this.#lab = lab;
@@ -35,59 +35,59 @@ export class ShardClerks {
   }
 
   clerk(): Clerk {
-    const client = this.#made++;
-    const way = new Way(this.#lab);
-    return clerkOf((input) => this.history.record(client, input, way.ask(input)));
+    const client = this.#clerkCount++;
+    const router = new ClerkRouter(this.#lab);
+    return clerkOf((input) => this.history.record(client, input, router.send(input)));
   }
 
   /** A clerk that sends all requests to one group, retrying until that serves them. */
-  stubborn(group: number): Clerk {
-    const client = this.#made++;
-    const way = new Way(this.#lab, nameOf(group));
-    return clerkOf((input) => this.history.record(client, input, way.ask(input)));
+  pinnedClerk(group: number): Clerk {
+    const client = this.#clerkCount++;
+    const router = new ClerkRouter(this.#lab, groupName(group));
+    return clerkOf((input) => this.history.record(client, input, router.send(input)));
   }
 }
 
 /** Routes one clerk's requests to the groups that own the keys. */
-class Way {
+class ClerkRouter {
   readonly #lab: ShardLab;
-  readonly #only: string | undefined;
+  readonly #pinnedGroup: string | undefined;
   readonly #clients = new Map<string, LabClient>();
   /** The slot owners learned from redirects since the plan was loaded. */
-  readonly #told = new Map<number, string>();
+  readonly #redirects = new Map<number, string>();
   #plan: ShardConfiguration | undefined;
 
-  constructor(lab: ShardLab, only?: string) {
+  constructor(lab: ShardLab, pinnedGroup?: string) {
     this.#lab = lab;
-    this.#only = only;
+    this.#pinnedGroup = pinnedGroup;
   }
 
-  *ask(input: KvInput): Task<KvValue> {
+  *send(input: KvInput): Task<KvValue> {
     const slot = slotOf(input.key);
     for (;;) {
-      const group = this.#only ?? (yield* this.#groupOf(slot));
-      const reply = yield* this.#askOnce(group, input);
+      const group = this.#pinnedGroup ?? (yield* this.#groupOf(slot));
+      const reply = yield* this.#sendOnce(group, input);
       if (reply === undefined) {
-        this.#forget();
+        this.#clearRoutes();
         continue;
       }
       if (reply.startsWith('-TRYAGAIN')) {
-        yield comeBackMs;
+        yield retryDelayMs;
         continue;
       }
       const moved = /^-MOVED \d+ (\S*)/u.exec(reply);
-      if (moved === null) return valueOf(reply);
+      if (moved === null) return parseReply(reply);
       const [, to = ''] = moved;
-      if (to === '') this.#forget();
-      else this.#told.set(slot, to);
-      yield to === '' ? lostMs : comeBackMs;
+      if (to === '') this.#clearRoutes();
+      else this.#redirects.set(slot, to);
+      yield to === '' ? reloadDelayMs : retryDelayMs;
     }
   }
 
   /** Returns undefined if a read times out. Writes have no timeout, since they may have applied. */
-  *#askOnce(group: string, input: KvInput): Task<string | undefined> {
+  *#sendOnce(group: string, input: KvInput): Task<string | undefined> {
     const kind = isQuery(input) ? 'query' : 'command';
-    const timeoutMs = kind === 'query' ? silenceMs : undefined;
+    const timeoutMs = kind === 'query' ? readTimeoutMs : undefined;
     const outcome = yield* this.#clientOf(group).ask(kind, commandOf(input), timeoutMs);
     if (outcome.type === 'done') return new TextDecoder().decode(outcome.bytes);
     assertThat(kind === 'query', `${input.type}: ${outcome.type}`);
@@ -96,15 +96,15 @@ class Way {
 
   /** A slot's owner. Without a plan, that is the first group. */
   *#groupOf(slot: number): Task<string> {
-    this.#plan ??= yield* this.#askForPlan();
-    return this.#told.get(slot) ?? ownerOf(this.#plan.ranges, slot) ?? nameOf(0);
+    this.#plan ??= yield* this.#loadPlan();
+    return this.#redirects.get(slot) ?? ownerOf(this.#plan.ranges, slot) ?? groupName(0);
   }
 
   /** Loads the plan from the first group that responds with one. */
-  *#askForPlan(): Task<ShardConfiguration> {
+  *#loadPlan(): Task<ShardConfiguration> {
     for (const group of this.#lab.groups.keys()) {
-      const client = this.#clientOf(nameOf(group));
-      const outcome = yield* client.ask('query', slotCodec.statusQuery, silenceMs);
+      const client = this.#clientOf(groupName(group));
+      const outcome = yield* client.ask('query', slotCodec.statusQuery, readTimeoutMs);
       if (outcome.type !== 'done') continue;
       const { plan } = slotCodec.readAnswer(outcome.bytes) as ShardStatus;
       if (plan.number > 0) return plan;
@@ -113,16 +113,16 @@ class Way {
   }
 
   #clientOf(group: string): LabClient {
-    const known = this.#clients.get(group);
-    if (known !== undefined) return known;
+    const existing = this.#clients.get(group);
+    if (existing !== undefined) return existing;
     const client = this.#lab.clientOf(group);
     this.#clients.set(group, client);
     return client;
   }
 
   /** Clears the routing information, so that the plan is reloaded. */
-  #forget(): void {
+  #clearRoutes(): void {
     this.#plan = undefined;
-    this.#told.clear();
+    this.#redirects.clear();
   }
 }

@@ -10,7 +10,7 @@ import { replicate } from '../../../services/replicated/replicate.js';
 import { shards as shardsMachine } from '../../../services/shards/shards.js';
 import { draw } from '../../../sim/chance.js';
 import { Digest } from '../../../sim/digest.js';
-import { Ways } from '../../../sim/groups/ways.js';
+import { GroupLinks } from '../../../sim/groups/ways.js';
 import type { Law } from '../../../sim/law.js';
 import { Lab } from '../../../sim/scenarios/lab/lab.js';
 import { LabClient } from '../../../sim/scenarios/lab/labClient.js';
@@ -21,17 +21,17 @@ import type { Running } from '../../../sim/scenarios/lab/task.js';
 import type { Simulation } from '../../../sim/simulation.js';
 import { VirtualClock } from '../../../sim/time/virtualClock.js';
 import { groupMachine } from './groupMachine.js';
-import { nameOf } from './groupNames.js';
+import { groupName } from './groupNames.js';
 import { LabController } from './labController.js';
 import { LabPlan } from './labPlan.js';
-import { controllerPlans, firstGroupPlans, type Planning } from './planning.js';
-import { tellPlans } from './tellPlans.js';
+import { firstGroupPlanner, type PlannerAdapter, standaloneController } from './planning.js';
+import { broadcastPlans } from './tellPlans.js';
 
 const servers = 3;
 /**
  * A network location beside no server, so that partitioning a server affects no client or group.
  */
-const nowhere = servers;
+const besideNoServer = servers;
 /** The random stream from which each cluster's seed is drawn. */
 const clusterPurpose = 110;
 
@@ -64,34 +64,39 @@ export class ShardLab extends LabTime {
   readonly controller: Lab;
   readonly groups: readonly Lab[];
   readonly plan: LabPlan;
-  readonly planning: Planning;
+  readonly planning: PlannerAdapter;
   #clients = 0;
 
   constructor({ scenario, seed, laws }: ShardLabOptions) {
     super(seed, new VirtualClock());
     const { row, name, groups = 3, shards, limit, unreliable = false, planner } = scenario;
     const common = { row, name, servers, unreliable };
-    const cluster = (place: number, change: Partial<LabSettings>) => {
-      const options = { seed: draw(seed, clusterPurpose, place, 0), laws, clock: this.clock };
+    const cluster = (index: number, change: Partial<LabSettings>) => {
+      const options = { seed: draw(seed, clusterPurpose, index, 0), laws, clock: this.clock };
       return new Lab({ ...options, scenario: { ...common, ...change } });
     };
     const log = limit === undefined ? {} : limitedLog(limit);
     const simulations = new Map<string, Simulation<any, any>>();
-    const ways = new Ways(this.clock, simulations, { codec: bytesCodec, beside: nowhere });
-    const names = Array.from({ length: groups }, (_, group) => nameOf(group));
-    this.groups = names.map((group, place) => {
+    const links = new GroupLinks(this.clock, simulations, {
+      codec: bytesCodec,
+      beside: besideNoServer,
+    });
+    const names = Array.from({ length: groups }, (_, group) => groupName(group));
+    this.groups = names.map((group, index) => {
       const stateMachine: MakeStateMachine<any, any, any, any> = (id) =>
-        groupMachine(group, place === 0, ways.from(group, id));
-      const lab = cluster(1 + place, { stateMachine, codec: bytesCodec, ...log });
+        groupMachine(group, index === 0, links.connect(group, id));
+      const lab = cluster(1 + index, { stateMachine, codec: bytesCodec, ...log });
       simulations.set(group, lab.simulation);
       return lab;
     });
     const clients = names.map((group) => this.clientOf(group));
     const isFirst = planner === 'first group';
-    this.planning = isFirst ? firstGroupPlans : controllerPlans;
-    this.controller = isFirst ? this.groups[0]! : cluster(0, { stateMachine: controller(shards) });
+    this.planning = isFirst ? firstGroupPlanner : standaloneController;
+    this.controller = isFirst
+      ? this.groups[0]!
+      : cluster(0, { stateMachine: controllerMachine(shards) });
     this.plan = new LabPlan(this, this.newController(), clients);
-    if (!isFirst) this.spawn(tellPlans(this, this.newController(), clients));
+    if (!isFirst) this.spawn(broadcastPlans(this, this.newController(), clients));
   }
 
   checkLaws(): void {
@@ -101,7 +106,7 @@ export class ShardLab extends LabTime {
 
   /** Creates a client of the named group. */
   clientOf(group: string): LabClient {
-    return this.#clientOf(this.groups.find((_, number) => nameOf(number) === group)!);
+    return this.#clientOf(this.groups.find((_, groupIndex) => groupName(groupIndex) === group)!);
   }
 
   /** Creates a client of the cluster that holds the plan. */
@@ -123,19 +128,19 @@ export class ShardLab extends LabTime {
   }
 
   /** Waits until no task has finished for `quietMs`, and returns how many have finished. */
-  countOver(tasks: readonly Running[], quietMs = 2_000): number {
-    const over = () => tasks.filter(({ isOver }) => isOver).length;
+  countFinished(tasks: readonly Running[], quietMs = 2_000): number {
+    const finishedCount = () => tasks.filter(({ isOver }) => isOver).length;
     for (let count = -1; ; this.sleep(quietMs)) {
-      if (over() === count) return count;
-      count = over();
+      if (finishedCount() === count) return count;
+      count = finishedCount();
     }
   }
 
   /** Asserts that every group has taken a snapshot, or that none has. */
-  checkSnapshots(areWanted: boolean): void {
+  checkSnapshots(areExpected: boolean): void {
     for (const [group, { applied }] of this.groups.entries()) {
       const { snapshots } = applied;
-      const isRight = areWanted ? snapshots > 0 : snapshots === 0;
+      const isRight = areExpected ? snapshots > 0 : snapshots === 0;
       assertThat(isRight, `group ${group} has taken ${snapshots} snapshots`);
     }
   }
@@ -151,8 +156,10 @@ export class ShardLab extends LabTime {
   }
 
   #sumOfAll(bytesOf: (group: Lab, server: number) => number): number {
-    const all = this.groups.flatMap((group) => group.numbers.map((one) => bytesOf(group, one)));
-    return all.reduce((sum, bytes) => sum + bytes, 0);
+    const sizes = this.groups.flatMap((group) =>
+      group.numbers.map((server) => bytesOf(group, server)),
+    );
+    return sizes.reduce((sum, bytes) => sum + bytes, 0);
   }
 
   get digest(): string {
@@ -163,12 +170,12 @@ export class ShardLab extends LabTime {
   }
 
   #clientOf(cluster: Lab): LabClient {
-    return new LabClient(cluster, this.#clients++, nowhere);
+    return new LabClient(cluster, this.#clients++, besideNoServer);
   }
 }
 
 /** The state machine of a standalone controller. */
-const controller = (shards?: number) => replicate({ shards: shardsMachine(shards) });
+const controllerMachine = (shards?: number) => replicate({ shards: shardsMachine(shards) });
 
 /**
  * Settings that keep a log near `limit` bytes, given entries of at least 50 bytes. Segments are

@@ -6,19 +6,19 @@ import type { Task } from '../../../sim/scenarios/lab/task.js';
 import type { LabController } from './labController.js';
 
 /** The poll interval for new configurations, in ms. */
-const lookMs = 50;
+const pollMs = 50;
 
 /** Sends each new configuration to every group. A group that is down receives it on return. */
-export function* tellPlans(
+export function* broadcastPlans(
   lab: LabTime,
   controller: LabController,
   groups: readonly LabClient[],
 ): Task {
-  for (let known = 0; ; yield lookMs) {
+  for (let lastNumber = 0; ; yield pollMs) {
     const configuration = yield* controller.query();
-    if (configuration.number === known) continue;
-    known = configuration.number;
-    const order = slotCodec.order({ order: 'follow', configuration });
-    for (const group of groups) lab.spawn(group.ask('command', order));
+    if (configuration.number === lastNumber) continue;
+    lastNumber = configuration.number;
+    const command = slotCodec.order({ order: 'follow', configuration });
+    for (const group of groups) lab.spawn(group.ask('command', command));
   }
 }

@@ -5,7 +5,7 @@ import type { Running, Task } from '../../../sim/scenarios/lab/task.js';
 import type { ShardClerks } from './shardClerks.js';
 import type { ShardLab } from './shardLab.js';
 
-interface Appending {
+interface AppendOptions {
   /** The number of characters per append. */
   readonly length: number;
   /** The pause between appends, in ms. */
@@ -13,12 +13,12 @@ interface Appending {
   readonly over: { readonly isOver: boolean };
 }
 
-export class Texts {
+export class ExpectedValues {
   readonly keys: readonly string[];
   readonly #clerk: Clerk;
   readonly #lab: ShardLab;
   readonly #clerks: ShardClerks;
-  readonly #texts = new Map<string, string>();
+  readonly #values = new Map<string, string>();
 
   constructor(lab: ShardLab, clerks: ShardClerks, keys: readonly string[]) {
     this.#lab = lab;
@@ -31,8 +31,8 @@ export class Texts {
   write(length: number, ...keys: readonly string[]): void {
     const clerk = this.#clerks.clerk();
     for (const key of keys.length === 0 ? this.keys : keys) {
-      const text = this.#draw(length);
-      this.#texts.set(key, text);
+      const text = this.#randomText(length);
+      this.#values.set(key, text);
       this.#lab.finish(clerk.put(key, text));
     }
   }
@@ -42,8 +42,8 @@ export class Texts {
     const reader = this.#clerks.clerk();
     for (const key of this.keys) {
       this.#lab.finish(this.checking(key, reader));
-      const text = this.#draw(length);
-      this.#texts.set(key, this.#texts.get(key)! + text);
+      const text = this.#randomText(length);
+      this.#values.set(key, this.#values.get(key)! + text);
       this.#lab.finish(this.#clerk.append(key, text));
     }
   }
@@ -61,26 +61,26 @@ export class Texts {
 
   *checking(key: string, clerk: Clerk): Task {
     const value = yield* clerk.get(key);
-    const expected = this.#texts.get(key);
+    const expected = this.#values.get(key);
     assertThat(value === expected, () => `${key} is ${value}, not ${expected}`);
   }
 
   /** Starts one clerk per key, which appends until `over.isOver` is set. */
-  appendAlways(how: Appending): readonly Running[] {
-    return this.keys.map((key) => this.#lab.spawn(this.#appending(key, how)));
+  startAppending(options: AppendOptions): readonly Running[] {
+    return this.keys.map((key) => this.#lab.spawn(this.#appending(key, options)));
   }
 
-  *#appending(key: string, { length, everyMs, over }: Appending): Task {
+  *#appending(key: string, { length, everyMs, over }: AppendOptions): Task {
     const clerk = this.#clerks.clerk();
     while (!over.isOver) {
-      const text = this.#draw(length);
-      this.#texts.set(key, this.#texts.get(key)! + text);
+      const text = this.#randomText(length);
+      this.#values.set(key, this.#values.get(key)! + text);
       yield* clerk.append(key, text);
       yield everyMs;
     }
   }
 
-  #draw(length: number): string {
+  #randomText(length: number): string {
     let text = '';
     while (text.length < length) text += this.#lab.draw(2 ** 32).toString(36);
     return text.slice(0, length);

@@ -11,20 +11,24 @@ const settledWithinMs = 20_000;
  * The maximum pause between a clerk's calls, in ms per clerk. It grows with the number of clerks,
  * which keeps the cost of a simulated second constant.
  */
-const restMsEach = 10;
+const pauseMsPerClerk = 10;
 
-export interface Work {
+export interface WorkloadOptions {
   /** The number of clerks. */
   readonly count: number;
   readonly keys: readonly string[];
 }
 
 /** Starts the workload, and returns the means to stop it. */
-export function workTogether(lab: ShardLab, clerks: ShardClerks, { count, keys }: Work) {
+export function startWorkload(
+  lab: ShardLab,
+  clerks: ShardClerks,
+  { count, keys }: WorkloadOptions,
+) {
   const over = { isOver: false };
-  const restMs = count * restMsEach;
+  const pauseMs = count * pauseMsPerClerk;
   const working = Array.from({ length: count }, (_, client) =>
-    lab.spawn(work(lab, { clerk: clerks.clerk(), client, keys, restMs, over })),
+    lab.spawn(runClerk(lab, { clerk: clerks.clerk(), client, keys, pauseMs, over })),
   );
   return {
     end: () => {
@@ -34,22 +38,22 @@ export function workTogether(lab: ShardLab, clerks: ShardClerks, { count, keys }
   };
 }
 
-interface Worker {
+interface ClerkOptions {
   readonly clerk: Clerk;
   readonly client: number;
   readonly keys: readonly string[];
-  readonly restMs: number;
+  readonly pauseMs: number;
   readonly over: { readonly isOver: boolean };
 }
 
 /** Runs one clerk: 50 % appends, 5 % writes and 45 % reads. */
-function* work(lab: ShardLab, { clerk, client, keys, restMs, over }: Worker): Task {
-  for (let number = 0; !over.isOver; number++) {
+function* runClerk(lab: ShardLab, { clerk, client, keys, pauseMs, over }: ClerkOptions): Task {
+  for (let sequence = 0; !over.isOver; sequence++) {
     const key = keys[lab.draw(keys.length)]!;
-    const drawn = lab.draw(1_000);
-    if (drawn < 500) yield* clerk.append(key, token(client, number));
-    else if (drawn < 550) yield* clerk.put(key, token(client, number));
+    const roll = lab.draw(1_000);
+    if (roll < 500) yield* clerk.append(key, token(client, sequence));
+    else if (roll < 550) yield* clerk.put(key, token(client, sequence));
     else yield* clerk.get(key);
-    yield lab.draw(restMs);
+    yield lab.draw(pauseMs);
   }
 }
