@@ -7,12 +7,12 @@
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import {
   entryAt,
+  LeaderStates,
   type Machine,
   type MakeMachine,
   restoreFrom,
   snapshotOf,
 } from './driver.fixture.js';
-import { LeaderStates } from './leaders.fixture.js';
 import { ValueInterner } from './numbered.fixture.js';
 import { shardedText } from './shardedText.fixture.js';
 

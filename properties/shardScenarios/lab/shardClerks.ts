@@ -2,6 +2,7 @@
  * Clerks, the labs' term for store clients. They route each key to its group, follow redirects, and
  * record a history that is checked at the end.
  */
+import { encodeCommand, operation } from '../../../services/kv/store/kvCommand.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import { type ShardConfiguration, unplanned } from '../../../services/shards/shardConfiguration.js';
 import { ownerOf } from '../../../services/shards/shardRanges.js';
@@ -12,10 +13,27 @@ import { CallHistory } from '../../../sim/scenarios/lab/callHistory.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
-import { commandOf, isQuery, parseReply } from './commandOf.js';
 import { slotOf } from './evenKeys.js';
 import { groupName } from './groupNames.js';
 import type { ShardLab } from './shardLab.js';
+
+const utf8 = new TextEncoder();
+const opcodes = { get: operation.get, put: operation.set, append: operation.append } as const;
+
+function isQuery({ type }: KvInput): boolean {
+  return type === 'get';
+}
+
+function commandOf(input: KvInput): Uint8Array {
+  const value = input.type === 'get' ? [] : [utf8.encode(input.value)];
+  return encodeCommand(opcodes[input.type], 0, utf8.encode(input.key), ...value);
+}
+
+/** Parses a reply. Returns null for a missing key and for writes. */
+function parseReply(reply: string): KvValue {
+  assertThat(!reply.startsWith('-'), `the store answered ${reply}`);
+  return reply.startsWith('$') ? reply.slice(1) : null;
+}
 
 /** The read timeout, in ms, after which a clerk reloads the plan. */
 const readTimeoutMs = 500;

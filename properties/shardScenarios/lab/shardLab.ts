@@ -4,9 +4,11 @@
  * all shards.
  */
 
-import type { MakeStateMachine } from '../../../actors/applying/stateMachine.js';
-import { bytesCodec } from '../../../services/kv/store/kvStore.js';
+import type { MakeStateMachine, StateMachine } from '../../../actors/applying/stateMachine.js';
+import { bytesCodec, shardableKvStateMachine } from '../../../services/kv/store/kvStore.js';
+import { slotCodec } from '../../../services/kv/store/slots.js';
 import { replicate } from '../../../services/replicated/replicate.js';
+import { sharded } from '../../../services/shards/sharded.js';
 import { shards as shardsMachine } from '../../../services/shards/shards.js';
 import { draw } from '../../../sim/chance.js';
 import { Digest } from '../../../sim/digest.js';
@@ -17,15 +19,31 @@ import { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import type { LabSettings } from '../../../sim/scenarios/lab/labSettings.js';
 import { LabTime } from '../../../sim/scenarios/lab/labTime.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
-import type { Running } from '../../../sim/scenarios/lab/task.js';
+import type { Running, Task } from '../../../sim/scenarios/lab/task.js';
 import type { Simulation } from '../../../sim/simulation.js';
 import { VirtualClock } from '../../../sim/time/virtualClock.js';
-import { groupMachine } from './groupMachine.js';
 import { groupName } from './groupNames.js';
 import { LabController } from './labController.js';
 import { LabPlan } from './labPlan.js';
 import { firstGroupPlanner, type PlannerAdapter, standaloneController } from './planning.js';
-import { broadcastPlans } from './tellPlans.js';
+
+/** The poll interval for new configurations, in ms. */
+const pollMs = 50;
+
+/** Sends each new configuration to every group. A group that is down receives it on return. */
+function* broadcastPlans(
+  lab: LabTime,
+  controller: LabController,
+  groups: readonly LabClient[],
+): Task {
+  for (let lastNumber = 0; ; yield pollMs) {
+    const configuration = yield* controller.query();
+    if (configuration.number === lastNumber) continue;
+    lastNumber = configuration.number;
+    const command = slotCodec.order({ order: 'follow', configuration });
+    for (const group of groups) lab.spawn(group.ask('command', command));
+  }
+}
 
 const servers = 3;
 /**
@@ -184,4 +202,16 @@ const controllerMachine = (shards?: number) => replicate({ shards: shardsMachine
 function limitedLog(limit: number) {
   const snapshotAfterEntries = Math.max(1, Math.floor(limit / 50));
   return { settings: { snapshotAfterEntries, trailingEntriesMax: 0 }, segmentBytes: 2_048 };
+}
+
+/** Creates the state machine for one server process. The first group initially owns all shards. */
+function groupMachine(
+  group: string,
+  isFirst: boolean,
+  link: ReturnType<GroupLinks['connect']>,
+): StateMachine<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
+  // The link returns a synchronous promise, which otherwise behaves like a native one.
+  const execute = link as unknown as (group: string, command: Uint8Array) => Promise<unknown>;
+  const options = { group, isFirst, codec: slotCodec, neighbours: { execute } };
+  return sharded(shardableKvStateMachine(), options);
 }

@@ -15,8 +15,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { JobRefused } from '../job/jobRefused.js';
-import { clearOutFolder, makeJobFolder, removeJobFolder } from './nodeJobFolders.js';
-import { readJobOwner } from './nodeJobOwner.js';
+import { clearOutFolder, makeJobFolder, readJobOwner, removeJobFolder } from './nodeJobFolders.js';
 
 let outFolder: string;
 beforeEach(() => {

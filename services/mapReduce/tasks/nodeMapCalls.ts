@@ -7,12 +7,12 @@
  * its async context. Only a call with both is waited for, because an app may legitimately keep
  * `emit` in a variable, or a connection for the next call.
  */
+
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Emit, Json, MapAnswer } from '../app.js';
-import { emitReturnedPairs } from './mapAnswer.js';
 import { collectGarbage } from './nodeCollect.js';
 
 /** The upper limit of the growing poll interval, in ms. */
@@ -130,4 +130,22 @@ function forceCollection(): void {
     globalThis.gc = runInNewContext('gc') as NodeJS.GCFunction;
   }
   collectGarbage();
+}
+
+/** Emits the pairs that a map function returned, synchronously unless they are asynchronous. */
+function emitReturnedPairs(returned: MapAnswer<Json>, emit: Emit<Json>): Promise<void> | undefined {
+  if (returned === undefined) return undefined;
+  if (Symbol.iterator in returned) {
+    for (const [key, value] of returned) emit(key, value);
+    return undefined;
+  }
+  return emitAsyncPairs(returned, emit);
+}
+
+async function emitAsyncPairs(
+  returned: Exclude<MapAnswer<Json>, Iterable<unknown> | void>,
+  emit: Emit<Json>,
+): Promise<void> {
+  if (Symbol.asyncIterator in returned) for await (const [key, value] of returned) emit(key, value);
+  else await emitReturnedPairs(await returned, emit);
 }

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Json, MapReduceApp } from '../app.js';
-import { PairBuffer, type Runs } from './pairBuffer.js';
+import { hashPartition, PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, valuesOf } from './pairLine.js';
 
 const plain: MapReduceApp = { map: () => {}, reduce: () => undefined };
@@ -124,5 +124,20 @@ describe('buffered pairs', () => {
     expect(() => fillBuffer(badApp, [['a', 1]])).toThrow(
       'partition("a", 2) is not an integer from 0 to 1',
     );
+  });
+});
+
+describe('the partition of a key', () => {
+  it('uses FNV-1a', () => {
+    // The published 32-bit test vectors.
+    const published = { '': 0x811c9dc5, a: 0xe40c292c, foobar: 0xbf9cf968 };
+    for (const [key, hash] of Object.entries(published))
+      expect(hashPartition(key, 2 ** 32)).toBe(hash);
+  });
+
+  it('spreads keys over all partitions', () => {
+    const counts = [0, 0, 0, 0, 0];
+    for (let index = 0; index < 10_000; index++) counts[hashPartition(`k${index}`, 5)]!++;
+    for (const count of counts) expect(count).toBeGreaterThan(1_700);
   });
 });

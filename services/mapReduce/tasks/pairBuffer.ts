@@ -6,7 +6,6 @@
  */
 import type { Json, MapReduceApp } from '../app.js';
 import { type KeyValues, keyOrder } from './pairLine.js';
-import { hashPartition } from './partition.js';
 import { ValueChains } from './valueChains.js';
 
 /** One sorted, possibly empty, run per partition. */
@@ -159,4 +158,13 @@ function sizeOf(value: Json): number {
 
 function invalidPartitionMessage(key: string, parts: number): string {
   return `partition(${JSON.stringify(key)}, ${parts}) is not an integer from 0 to ${parts - 1}`;
+}
+
+/** The default partitioner: FNV-1a over UTF-16 code units, so that all workers agree. */
+export function hashPartition(key: string, parts: number): number {
+  let hash = 0x811c9dc5;
+  for (let index = 0; index < key.length; index++) {
+    hash = Math.imul(hash ^ key.charCodeAt(index), 0x01000193);
+  }
+  return (hash >>> 0) % parts;
 }
