@@ -12,7 +12,7 @@ import { runSequentially } from '../../services/mapReduce/sequential.fixture.js'
 import { type CommandRun, Workplace } from '../commandRun.fixture.js';
 
 const slow = fileURLToPath(
-  new URL('../../services/mapReduce/awkward/slow.fixture.js', import.meta.url),
+  new URL('../../services/mapReduce/testApps/slow.fixture.js', import.meta.url),
 );
 const workplace = new Workplace();
 const { folder } = workplace;

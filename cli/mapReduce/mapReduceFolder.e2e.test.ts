@@ -11,7 +11,7 @@ import { runSequentially } from '../../services/mapReduce/sequential.fixture.js'
 import { Workplace } from '../commandRun.fixture.js';
 
 const slow = fileURLToPath(
-  new URL('../../services/mapReduce/awkward/slow.fixture.js', import.meta.url),
+  new URL('../../services/mapReduce/testApps/slow.fixture.js', import.meta.url),
 );
 const workplace = new Workplace();
 const { folder } = workplace;

@@ -16,7 +16,7 @@ import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
 import { Workplace } from '../commandRun.fixture.js';
 
-const testAppsFolder = fileURLToPath(new URL('../../services/mapReduce/awkward/', import.meta.url));
+const testAppsFolder = fileURLToPath(new URL('../../services/mapReduce/testApps/', import.meta.url));
 const testApp = (name: string) => path.join(testAppsFolder, `${name}.fixture.js`);
 const texts = new Workplace();
 const workplaces = [texts];

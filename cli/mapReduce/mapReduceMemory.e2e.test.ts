@@ -7,7 +7,7 @@ import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { Workplace } from '../commandRun.fixture.js';
 
 const app = fileURLToPath(
-  new URL('../../services/mapReduce/awkward/manyPairs.fixture.js', import.meta.url),
+  new URL('../../services/mapReduce/testApps/manyPairs.fixture.js', import.meta.url),
 );
 const workplace = new Workplace();
 afterAll(() => workplace.remove());

@@ -7,7 +7,7 @@ import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { Workplace } from '../commandRun.fixture.js';
 
 const badLines = fileURLToPath(
-  new URL('../../services/mapReduce/awkward/badLines.fixture.js', import.meta.url),
+  new URL('../../services/mapReduce/testApps/badLines.fixture.js', import.meta.url),
 );
 const thrown = `what a line (${badLines}:11:34)`;
 const workplace = new Workplace();

@@ -4,9 +4,9 @@
 import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys, slotOf } from './lab/evenKeys.js';
+import { ExpectedValues } from './lab/expectedValues.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';
-import { ExpectedValues } from './lab/texts.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** Three replicas of thirty 1,000-byte values, plus allowances for logs and migrating data. */

@@ -1,9 +1,9 @@
 /** Scenarios in which groups join and leave sequentially (rows S3 to S5, and S9). */
 import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
+import { ExpectedValues } from './lab/expectedValues.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';
-import { ExpectedValues } from './lab/texts.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** Eight times the labs' log size limit. */

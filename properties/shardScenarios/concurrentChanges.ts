@@ -1,10 +1,10 @@
 /** Scenarios in which groups join, leave and fail under load (rows S6 to S8, S10 and S11). */
 import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
+import { ExpectedValues } from './lab/expectedValues.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab, ShardLabSettings } from './lab/shardLab.js';
-import { ExpectedValues } from './lab/texts.js';
-import { startWorkload } from './lab/workTogether.js';
+import { startWorkload } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** Pending requests must complete within this time after the changes end, in ms. */

@@ -4,7 +4,7 @@ import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import { groupAddresses, groupName } from './lab/groupNames.js';
 import type { ShardLab } from './lab/shardLab.js';
-import { startWorkload } from './lab/workTogether.js';
+import { startWorkload } from './lab/workload.js';
 import { changeEveryMs, setUpStore, sixtyKeys } from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 

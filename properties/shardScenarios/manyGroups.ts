@@ -3,10 +3,10 @@ import { electionMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import { slotOf } from './lab/evenKeys.js';
+import { ExpectedValues } from './lab/expectedValues.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';
-import { ExpectedValues } from './lab/texts.js';
-import { startWorkload } from './lab/workTogether.js';
+import { startWorkload } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
 
 export const sixtyKeys = Array.from({ length: 60 }, (_, number) => String(number));

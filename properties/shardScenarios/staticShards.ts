@@ -1,8 +1,8 @@
 /** Scenarios in which groups serve only their own shards (rows S1 and S2). */
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys } from './lab/evenKeys.js';
+import { ExpectedValues } from './lab/expectedValues.js';
 import { ShardClerks } from './lab/shardClerks.js';
-import { ExpectedValues } from './lab/texts.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** When a group is down, only its own keys are unavailable. */

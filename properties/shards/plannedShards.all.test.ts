@@ -13,8 +13,8 @@ import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import type { Operation } from '../../sim/run.js';
 import { planBecomesTrue } from '../laws/shards/planBecomesTrue.js';
 import { triesAll } from '../support/extent.js';
+import { sumShardCount } from './expiringSums.js';
 import { playShards, shardDirections, shardedSums, shardLaws } from './playShards.js';
-import { sumShardCount } from './vanishingSums.js';
 
 const names = ['west', 'east', 'north'];
 const laws = [...shardLaws, planBecomesTrue];

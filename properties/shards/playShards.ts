@@ -22,7 +22,7 @@ import { nobodyHoldsForEver } from '../laws/shards/nobodyHoldsForEver.js';
 import { oneOwner } from '../laws/shards/oneOwner.js';
 import { planComesTrue } from '../laws/shards/planComesTrue.js';
 import type { ShardView } from '../laws/shards/shardView.js';
-import { type Add, expiringSums, sumShardCount } from './vanishingSums.js';
+import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
 
 /** A schedule with its seed. */
 export interface ShardsCase {

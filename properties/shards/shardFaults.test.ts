@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../sim/run.js';
+import { type Add, sumShardCount } from './expiringSums.js';
 import { moveOrder, planCommand, playShards } from './playShards.js';
-import { type Add, sumShardCount } from './vanishingSums.js';
 
 const joinedMs = 600;
 /** By this time each group has received its shards. */

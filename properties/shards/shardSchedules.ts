@@ -10,8 +10,8 @@ import type {
   GroupWindow,
 } from '../../sim/groups/groupsSchedule.js';
 import { faultWindow, type Sketch, type SketchedKind, sketch } from '../search/faultSketches.js';
+import { sumShardCount } from './expiringSums.js';
 import { moveOrder, planCommand } from './playShards.js';
-import { sumShardCount } from './vanishingSums.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
 const forMs = 2_500;

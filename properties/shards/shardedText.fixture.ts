@@ -1,7 +1,7 @@
 /** A state machine with one shard that holds a text, for the model checker of moves. */
 import type { Shardable } from '../../services/shards/shardable.js';
 import { sharded } from '../../services/shards/sharded.js';
-import type { MakeMachine } from './driver.fixture.js';
+import type { MakeMachine } from './leaderModel.fixture.js';
 
 /**
  * Commands append to the text. Successive attempts and leaders alternate between two and three

@@ -16,7 +16,7 @@ import type {
 import type { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
 import { rightClock } from '../../sim/time/rightClock.js';
 import type { ListStep, Transaction } from '../../sim/transactions/transaction.js';
-import { ReadClients } from './readAskers.js';
+import { ReadClients } from './readClients.js';
 import { listShardOf, transactionOf } from './shardedLists.js';
 
 /** A transaction that a client requests. */

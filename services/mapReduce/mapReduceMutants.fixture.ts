@@ -1,8 +1,8 @@
 /** Job statecharts with one injected bug each, to check that the job invariants detect them. */
 import { assign } from 'xstate';
-import { failAttempt } from './job/givenBack.js';
 import { type Job, job } from './job/job.js';
 import type { JobContext } from './job/jobContext.js';
+import { failAttempt } from './job/jobFailures.js';
 import { assignTask, completeAttempt, expireAttempts } from './job/jobTasks.js';
 
 type ActionArgs = { readonly context: JobContext; readonly event: any };

@@ -9,9 +9,9 @@ import { RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import { type Assignment, errorMessageOf, type Perform, RecordFailure } from './job/assignment.js';
-import { reasonLengthMax } from './job/givenBack.js';
 import type { Job, JobSnapshot } from './job/job.js';
 import type { JobContext, JobEvent, JobStage } from './job/jobContext.js';
+import { reasonLengthMax } from './job/jobFailures.js';
 import { attemptOf, hasAssignableTask, recordsSkippedBy } from './job/jobTasks.js';
 import { watchState } from './watchState.js';
 

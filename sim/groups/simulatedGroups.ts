@@ -14,10 +14,10 @@ import type { FaultCount, Run } from '../run.js';
 import { Simulation } from '../simulation.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import { type Directions, GroupClients } from './groupClients.js';
+import { GroupLinks } from './groupLinks.js';
 import type { GroupsLaw, GroupsWatch } from './groupsLaw.js';
 import type { GroupsSchedule } from './groupsSchedule.js';
-import type { SyncPromise } from './promptPromise.js';
-import { GroupLinks } from './ways.js';
+import type { SyncPromise } from './syncPromise.js';
 
 /** The server for which a state machine is created. */
 export interface GroupServer {

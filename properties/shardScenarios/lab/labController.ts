@@ -5,7 +5,7 @@ import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
 import { groupAddresses, groupName } from './groupNames.js';
-import type { PlannerAdapter } from './planning.js';
+import type { PlannerAdapter } from './plannerAdapter.js';
 
 export class LabController {
   readonly #client: LabClient;

@@ -12,7 +12,7 @@ import { sharded } from '../../../services/shards/sharded.js';
 import { shards as shardsMachine } from '../../../services/shards/shards.js';
 import { draw } from '../../../sim/chance.js';
 import { Digest } from '../../../sim/digest.js';
-import { GroupLinks } from '../../../sim/groups/ways.js';
+import { GroupLinks } from '../../../sim/groups/groupLinks.js';
 import type { Law } from '../../../sim/law.js';
 import { Lab } from '../../../sim/scenarios/lab/lab.js';
 import { LabClient } from '../../../sim/scenarios/lab/labClient.js';
@@ -25,7 +25,7 @@ import { VirtualClock } from '../../../sim/time/virtualClock.js';
 import { groupName } from './groupNames.js';
 import { LabController } from './labController.js';
 import { LabPlan } from './labPlan.js';
-import { firstGroupPlanner, type PlannerAdapter, standaloneController } from './planning.js';
+import { firstGroupPlanner, type PlannerAdapter, standaloneController } from './plannerAdapter.js';
 
 /** The poll interval for new configurations, in ms. */
 const pollMs = 50;

@@ -1,6 +1,6 @@
 /** Tests the transitions of the job statechart. */
 import { describe, expect, it } from 'vitest';
-import { TestJob } from './jobStage.fixture.js';
+import { TestJob } from './testJob.fixture.js';
 
 describe('a job', () => {
   it('maps, then reduces, then publishes, then is done', () => {

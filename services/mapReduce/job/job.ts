@@ -12,8 +12,8 @@
  * Each event resets a single timer for the earliest deadline, which is cheaper than one per task.
  */
 import { assign, type SnapshotFrom, setup } from 'xstate';
-import { failAttempt } from './givenBack.js';
 import type { JobContext, JobEvent, JobEventOf, JobStage } from './jobContext.js';
+import { failAttempt } from './jobFailures.js';
 import {
   assignTask,
   completeAttempt,

@@ -1,8 +1,8 @@
 /** Cancels a job on a cluster. */
 import type { ActorConnection } from '../../replicated/changes/follow.js';
 import { JobRefused } from '../job/jobRefused.js';
+import { discardJobFolder } from '../job/nodeJobFolders.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
-import { discardJobFolder } from './nodeJobFolders.js';
 
 /**
  * Cancels a job, so that it produces no output, and removes its folder if that is accessible.

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { errorMessageOf } from '../job/assignment.js';
-import { inheritedFlags } from './nodeInheritedFlags.js';
+import { inheritedFlags } from '../loading/nodeInheritedFlags.js';
 import { modulePath, placed } from './nodeThrownPlace.js';
 
 /** Timeout for the child process, in ms. After it, the location stays unknown. */

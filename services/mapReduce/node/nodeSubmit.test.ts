@@ -15,7 +15,7 @@ import { cancelJob } from './nodeCancelJob.js';
 import { createJobPlan, submit } from './nodeSubmit.js';
 import { runWorker } from './nodeWorker.js';
 
-const slow = fileURLToPath(new URL('../awkward/slow.fixture.js', import.meta.url));
+const slow = fileURLToPath(new URL('../testApps/slow.fixture.js', import.meta.url));
 let folder: string;
 let out: string;
 let cluster: Cluster<any, any, any, any>;

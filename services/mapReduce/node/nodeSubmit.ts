@@ -6,11 +6,9 @@ import path from 'node:path';
 import { isEncoding } from '../../../actors/textEncoding.js';
 import type { ActorConnection } from '../../replicated/changes/follow.js';
 import type { Parameters } from '../app.js';
-import { resolveInputFiles } from '../input/nodeInputFiles.js';
 import { isOutputName, JobFolder } from '../job/jobFolder.js';
 import { type JobPlan, planDefaults, validateJobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
-import { boardAt, jobAt } from '../mapReduceMachines.js';
 import {
   clearOutFolder,
   discardJobFolder,
@@ -18,7 +16,9 @@ import {
   listFolder,
   makeJobFolder,
   removeJobFolder,
-} from './nodeJobFolders.js';
+} from '../job/nodeJobFolders.js';
+import { boardAt, jobAt } from '../mapReduceMachines.js';
+import { resolveInputFiles } from './nodeInputFiles.js';
 import { builtInApps, loadApp } from './nodeLoadApp.js';
 
 /** A job as the user specifies it. Paths may be relative to the working directory. */

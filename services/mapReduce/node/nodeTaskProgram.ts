@@ -6,8 +6,8 @@ import process from 'node:process';
 import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { LastGasp, lastGaspDescriptor } from '../tasks/nodeLastGasp.js';
-import { createTaskRunner } from '../tasks/nodePerform.js';
-import { endWithParent } from './nodeEndWithParent.js';
+import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
+import { endWithParent } from './nodeParentWatchdog.js';
 import { placed } from './nodeThrownPlace.js';
 
 /** A message from the parent: the task to run. */

@@ -8,10 +8,10 @@ import type { Perform } from '../job/assignment.js';
 import type { Board } from '../job/board.js';
 import type { JobSnapshot } from '../job/job.js';
 import { hasAssignableTask, hasUnattendedTask } from '../job/jobTasks.js';
+import { discardJobFolder } from '../job/nodeJobFolders.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
-import { createTaskRunner } from '../tasks/nodePerform.js';
+import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
 import { waitForState, waitForTask, workOnce } from '../worker.js';
-import { discardJobFolder } from './nodeJobFolders.js';
 
 interface WorkerLoopOptions {
   /** A client, a server or a cluster. */

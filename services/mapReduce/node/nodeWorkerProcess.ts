@@ -8,8 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { oneLine } from '../../../actors/oneLine.js';
 import { RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
+import { inheritedFlags } from '../loading/nodeInheritedFlags.js';
 import { LastGaspFile } from '../tasks/nodeLastGasp.js';
-import { inheritedFlags } from './nodeInheritedFlags.js';
 import type { TaskReport, TaskRequest } from './nodeTaskProgram.js';
 
 const programPath = fileURLToPath(new URL('./nodeTaskProgram.js', import.meta.url));

@@ -13,7 +13,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Emit, Json, MapAnswer } from '../app.js';
-import { collectGarbage } from './nodeCollect.js';
+import { collectGarbage } from './nodeGarbageCollection.js';
 
 /** The upper limit of the growing poll interval, in ms. */
 const pauseMsMax = 100;

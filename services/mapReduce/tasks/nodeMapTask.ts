@@ -16,10 +16,10 @@ import {
 import { placed } from '../node/nodeThrownPlace.js';
 import { CurrentRecord } from './currentRecord.js';
 import { mergeRuns } from './mergeRuns.js';
-import { collectGarbage, retainForJit } from './nodeCollect.js';
-import { premergeRuns } from './nodeFewRuns.js';
+import { collectGarbage, retainForJit } from './nodeGarbageCollection.js';
 import type { LastGasp } from './nodeLastGasp.js';
 import { MapCalls } from './nodeMapCalls.js';
+import { premergeRuns } from './nodePremergeRuns.js';
 import { readRun } from './nodeReadRun.js';
 import { writeFiles, writeRun } from './nodeRunFile.js';
 import { readSplit } from './nodeSplit.js';
@@ -220,7 +220,7 @@ async function mapEncoded(
   const { encoding, splitBytes } = plan;
   const decodedPath = context.folder.decodedInput(token);
   const input = createReadStream(resolve(plan.inFolder, path));
-  const { toPlainUtf8 } = await import('../input/nodePlainBytes.js');
+  const { toPlainUtf8 } = await import('../input/nodeDecodeInput.js');
   try {
     const output = createWriteStream(decodedPath);
     await pipeline(toPlainUtf8(input, { name, encoding }), output);

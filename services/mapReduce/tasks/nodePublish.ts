@@ -2,7 +2,7 @@
 import { existsSync, renameSync } from 'node:fs';
 import type { Assignment } from '../job/assignment.js';
 import type { JobFolder } from '../job/jobFolder.js';
-import { removeJobFolder } from '../node/nodeJobFolders.js';
+import { removeJobFolder } from '../job/nodeJobFolders.js';
 import { syncFolder } from './nodeRunFile.js';
 
 /**

@@ -3,7 +3,7 @@
  * the buffer are read on demand.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { collectAfterReading, retainForJit } from './nodeCollect.js';
+import { collectAfterReading, retainForJit } from './nodeGarbageCollection.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
 
 /** The size of the read buffer, in bytes. */

@@ -2,7 +2,7 @@
 import { closeSync, fsync, openSync, renameSync, writeSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { retainForJit } from './nodeCollect.js';
+import { retainForJit } from './nodeGarbageCollection.js';
 import { type KeyValues, pairLine } from './pairLine.js';
 
 /** The size of the write buffer, in characters. */

@@ -8,7 +8,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { stripBom } from '../input/nodeUtf8.js';
 import type { ByteRange, Split } from '../job/jobPlan.js';
 import type { CurrentRecord } from './currentRecord.js';
-import { LineSplitter } from './nodeLineCutter.js';
+import { LineSplitter } from './nodeLineSplitter.js';
 import type { TitledSplit } from './nodeSplit.js';
 
 /** The read size, in bytes. */

@@ -5,14 +5,14 @@
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
 import type { MapReduceApp } from '../app.js';
-import { toPlainUtf8 } from '../input/nodePlainBytes.js';
+import { toPlainUtf8 } from '../input/nodeDecodeInput.js';
 import { stripBom } from '../input/nodeUtf8.js';
-import { SeenKeys } from './keysBefore.js';
 import { groupPairs } from './mergeRuns.js';
-import { LineSplitter } from './nodeLineCutter.js';
+import { LineSplitter } from './nodeLineSplitter.js';
 import { MapCalls } from './nodeMapCalls.js';
 import { PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, outputLines, pairLine } from './pairLine.js';
+import { SeenKeys } from './seenKeys.js';
 
 /** The map function is called with batches of whole lines of about this many characters. */
 const batchLength = 4 * 1024 * 1024;

@@ -17,9 +17,9 @@ import {
 } from 'node:fs';
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { JobFolder, jobFolderPrefix } from '../job/jobFolder.js';
-import type { JobPlan } from '../job/jobPlan.js';
-import { JobRefused } from '../job/jobRefused.js';
+import { JobFolder, jobFolderPrefix } from './jobFolder.js';
+import type { JobPlan } from './jobPlan.js';
+import { JobRefused } from './jobRefused.js';
 
 const ownerFileName = 'owner';
 

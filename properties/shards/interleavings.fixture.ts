@@ -12,9 +12,9 @@ import {
   type MakeMachine,
   restoreFrom,
   snapshotOf,
-} from './driver.fixture.js';
-import { ValueInterner } from './numbered.fixture.js';
+} from './leaderModel.fixture.js';
 import { shardedText } from './shardedText.fixture.js';
+import { ValueInterner } from './valueInterner.fixture.js';
 
 export interface ExploreOptions {
   /** The moves, in any order. `ab` moves the shard from group `a`, its first owner, to `b`. */

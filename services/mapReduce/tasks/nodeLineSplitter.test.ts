@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { linesOf } from '../app.js';
-import { LineSplitter, type LineSplitterOptions } from './nodeLineCutter.js';
+import { LineSplitter, type LineSplitterOptions } from './nodeLineSplitter.js';
 
 interface LocatedLine {
   readonly line: string;

@@ -5,8 +5,8 @@
 
 import type { Office } from '../../actors/applying/office.js';
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
-import { SyncPromise } from '../../sim/groups/promptPromise.js';
-import { ValueInterner } from './numbered.fixture.js';
+import { SyncPromise } from '../../sim/groups/syncPromise.js';
+import { ValueInterner } from './valueInterner.fixture.js';
 
 /** A leader's state, with one of the histories that lead to it. */
 interface Leader {

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { toPlainUtf8 } from './nodePlainBytes.js';
+import { toPlainUtf8 } from './nodeDecodeInput.js';
 
 /** Feeds the bytes in chunks of the given size. */
 async function textOf(bytes: Uint8Array, chunkBytes: number, encoding?: string): Promise<string> {

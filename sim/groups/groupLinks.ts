@@ -8,7 +8,7 @@ import type { Simulation } from '../simulation.js';
 import { rightClock } from '../time/rightClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { GroupClient, type GroupClientOptions } from './groupClient.js';
-import { SyncPromise } from './promptPromise.js';
+import { SyncPromise } from './syncPromise.js';
 
 /** Server processes use client numbers from here on, in one block of this size per incarnation. */
 const clientNumberBase = 1_024;

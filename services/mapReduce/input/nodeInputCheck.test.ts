@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Assignment } from '../job/assignment.js';
 import { examplePlan } from '../job/examplePlan.fixture.js';
-import { withInputCheck } from './nodeCheckingInput.js';
+import { withInputCheck } from './nodeInputCheck.js';
 
 let inFolder: string;
 let file: string;

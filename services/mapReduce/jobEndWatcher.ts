@@ -2,10 +2,10 @@
  * Notifies workers when their job has ended, so that they can stop a task that is still running.
  * Each job is watched once, however many listeners it has.
  */
-import { type Clock, systemClock } from '../../../actors/time/clock.js';
-import type { ActorConnection } from '../../replicated/changes/follow.js';
-import { jobAt } from '../mapReduceMachines.js';
-import { watchState } from '../watchState.js';
+import { type Clock, systemClock } from '../../actors/time/clock.js';
+import type { ActorConnection } from '../replicated/changes/follow.js';
+import { jobAt } from './mapReduceMachines.js';
+import { watchState } from './watchState.js';
 
 /** How long a task may outlive its job, in ms. */
 const graceMs = 1_000;

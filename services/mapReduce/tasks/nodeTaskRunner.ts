@@ -1,11 +1,11 @@
 /** Runs one job's map, reduce and publish tasks on the file system. */
 
-import { withInputCheck } from '../input/nodeCheckingInput.js';
+import { withInputCheck } from '../input/nodeInputCheck.js';
 import type { Assignment, Perform } from '../job/assignment.js';
 import { JobFolder } from '../job/jobFolder.js';
 import { loadApp } from '../node/nodeLoadApp.js';
 import { withErrorLocations } from '../node/nodeThrownPlace.js';
-import { collectGarbage } from './nodeCollect.js';
+import { collectGarbage } from './nodeGarbageCollection.js';
 import type { LastGasp } from './nodeLastGasp.js';
 import { mapTask } from './nodeMapTask.js';
 import { publish } from './nodePublish.js';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { mergeRuns } from './mergeRuns.js';
-import { premergeRuns } from './nodeFewRuns.js';
+import { premergeRuns } from './nodePremergeRuns.js';
 import { readRun } from './nodeReadRun.js';
 import { writeRun } from './nodeRunFile.js';
 import { keyOrder, valuesOf } from './pairLine.js';

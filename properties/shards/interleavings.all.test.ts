@@ -1,8 +1,8 @@
 /** Model-checks single and repeated shard moves over every interleaving. */
 import { describe, expect, it } from 'vitest';
 import { sampleOf } from '../support/extent.js';
-import type { MakeMachine } from './driver.fixture.js';
-import { type ExploreOptions, exploreMoves } from './everyOrder.fixture.js';
+import { type ExploreOptions, exploreMoves } from './interleavings.fixture.js';
+import type { MakeMachine } from './leaderModel.fixture.js';
 import { shardedText } from './shardedText.fixture.js';
 
 /** Each case has a minimum state count, so that a shrinking search is noticed. */

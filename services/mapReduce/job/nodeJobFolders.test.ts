@@ -13,8 +13,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { JobFolder } from '../job/jobFolder.js';
-import { JobRefused } from '../job/jobRefused.js';
+import { JobFolder } from './jobFolder.js';
+import { JobRefused } from './jobRefused.js';
 import { clearOutFolder, makeJobFolder, readJobOwner, removeJobFolder } from './nodeJobFolders.js';
 
 let outFolder: string;

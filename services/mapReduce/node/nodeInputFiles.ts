@@ -20,10 +20,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
+import { detectFormat, magicBytes } from '../input/nodeDecodeInput.js';
 import type { InputFile, InputPart, JobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
-import { defaultWorkerCount } from '../node/nodeWorkerCount.js';
-import { detectFormat, magicBytes } from './nodePlainBytes.js';
+import { defaultWorkerCount } from './nodeWorkerCount.js';
 
 /** With more files than this, files share tasks, because the per-task overhead would dominate. */
 const uncombinedFilesMax = 100;
