@@ -132,6 +132,19 @@ describe('a map task', () => {
     expect(await errorOf(app, { bytesMax: tinyBufferBytes })).toMatchObject({ record: two });
   });
 
+  it('blames no line for an error after the last one, even after a spill', async () => {
+    const app: LinesApp<number> = {
+      ...lineByLine,
+      map(_, lines, emit) {
+        emit('count', [...lines].length);
+        fails();
+      },
+    };
+    const failure = await errorOf(app, { bytesMax: tinyBufferBytes });
+    expect(failure).toMatchObject({ message: 'no good' });
+    expect(failure).not.toBeInstanceOf(RecordFailure);
+  });
+
   it('fails if a spill fails, even if its map catches the error', async () => {
     mkdirSync(`${folder.spill(token, 0, 0)}.part`);
     const app: LinesApp<number> = {
