@@ -16,8 +16,8 @@ import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
 import { Workplace } from '../commandRun.fixture.js';
 
-const testAppsFolder = fileURLToPath(new URL('../../services/mapReduce/testApps/', import.meta.url));
-const testApp = (name: string) => path.join(testAppsFolder, `${name}.fixture.js`);
+const appsFolder = fileURLToPath(new URL('../../services/mapReduce/testApps/', import.meta.url));
+const testApp = (name: string) => path.join(appsFolder, `${name}.fixture.js`);
 const texts = new Workplace();
 const workplaces = [texts];
 const bytesEach = triesAll ? labBytesEach : 20_000;

@@ -117,7 +117,7 @@ class Explorer {
   readonly #options: Required<ExploreOptions>;
   readonly #names: readonly string[];
   readonly #states = new ValueInterner<string>();
-  readonly #answers = new ValueInterner<unknown>();
+  readonly #responses = new ValueInterner<unknown>();
   readonly #leaders: LeaderStates;
   readonly #applied = new Map<string, Applied>();
   /** Memoizes the shard's text for each group state. Undefined if the shard is not served. */
@@ -153,14 +153,15 @@ class Explorer {
   *successors(world: World): Generator<Step> {
     yield* this.#moves(world);
     yield* this.#clients(world);
-    const orders = new Set(world.leaders.flatMap((leader) => this.#leaders.get(leader).orders));
-    for (const order of orders) {
-      const { to, command } = this.#leaders.orders.get(order);
-      const [next, answer] = this.#apply(world, to, command);
+    const commandIds = new Set(world.leaders.flatMap((leader) => this.#leaders.get(leader).orders));
+    for (const commandId of commandIds) {
+      const { to, command } = this.#leaders.orders.get(commandId);
+      const [next, responseId] = this.#apply(world, to, command);
       const isNew = !world.answers.some(
-        ([known, knownAnswer]) => known === order && knownAnswer === answer,
+        ([answeredCommandId, knownAnswer]) =>
+          answeredCommandId === commandId && knownAnswer === responseId,
       );
-      const answers = isNew ? [...next.answers, [order, answer] as const] : next.answers;
+      const answers = isNew ? [...next.answers, [commandId, responseId] as const] : next.answers;
       yield [
         `${to} applies ${describeCommand(command)}`,
         this.#pruneResponses({ ...next, answers }),
@@ -173,8 +174,8 @@ class Explorer {
 
   *#moves(world: World): Generator<Step> {
     for (const [index, [from = '', to = '']] of world.due.entries()) {
-      const order = jsonShardCodec.order({ order: 'begin', first: 0, last: 0, to });
-      const [next] = this.#apply(world, from, order);
+      const beginCommand = jsonShardCodec.order({ order: 'begin', first: 0, last: 0, to });
+      const [next] = this.#apply(world, from, beginCommand);
       if (next === world) continue;
       yield [`${from} begins to give to ${to}`, { ...next, due: world.due.toSpliced(index, 1) }];
     }
@@ -199,10 +200,10 @@ class Explorer {
     const withLeader = (next: number) =>
       this.#pruneResponses({ ...world, leaders: world.leaders.with(index, next) });
     for (const { ask, order } of open) {
-      for (const [known, answer] of world.answers) {
+      for (const [answeredCommandId, responseId] of world.answers) {
         // The leader's own group responds by applying the entry.
-        if (known !== order || this.#leaders.orders.get(order).to === group) continue;
-        const response = this.#answers.get(answer);
+        if (answeredCommandId !== order || this.#leaders.orders.get(order).to === group) continue;
+        const response = this.#responses.get(responseId);
         const next = this.#leaders.afterInput(leaderId, {
           type: 'answered',
           ask,
@@ -232,7 +233,7 @@ class Explorer {
     const open = new Set(
       liveLeaders.flatMap((leader) => this.#leaders.get(leader).open.map(({ order }) => order)),
     );
-    const answers = world.answers.filter(([order]) => open.has(order));
+    const answers = world.answers.filter(([commandId]) => open.has(commandId));
     return { ...world, answers: answers.sort((a, b) => a[0] - b[0] || a[1] - b[1]) };
   }
 
@@ -251,17 +252,22 @@ class Explorer {
     const state = world.groups[groupIndex]!;
     // Only entries that begin a move need distinct indexes.
     const index = 1 + this.#options.moves.length - world.due.length;
-    const { state: next, answer } = this.#applyCached(state, groupIndex, command, index);
-    if (next === state) return [world, answer];
+    const { state: next, answer: responseId } = this.#applyCached(
+      state,
+      groupIndex,
+      command,
+      index,
+    );
+    if (next === state) return [world, responseId];
     const groups = world.groups.with(groupIndex, next);
     const leader = this.#leaderOf(world, name);
-    if (leader < 0) return [{ ...world, groups }, answer];
-    const news = { type: 'applied', command, index } as const;
+    if (leader < 0) return [{ ...world, groups }, responseId];
+    const input = { type: 'applied', command, index } as const;
     const leaders = world.leaders.with(
       leader,
-      this.#leaders.afterInput(world.leaders[leader]!, news),
+      this.#leaders.afterInput(world.leaders[leader]!, input),
     );
-    return [this.#pruneResponses({ ...world, groups, leaders }), answer];
+    return [this.#pruneResponses({ ...world, groups, leaders }), responseId];
   }
 
   #applyCached(state: number, groupIndex: number, command: unknown, index: number): Applied {
@@ -269,8 +275,8 @@ class Explorer {
     let applied = this.#applied.get(key);
     if (applied === undefined) {
       const machine = this.#machine(this.#names[groupIndex]!, this.#states.get(state));
-      const answer = this.#answers.intern(machine.apply(command, entryAt(index)));
-      applied = { state: this.#states.intern(snapshotOf(machine)), answer };
+      const responseId = this.#responses.intern(machine.apply(command, entryAt(index)));
+      applied = { state: this.#states.intern(snapshotOf(machine)), answer: responseId };
       this.#applied.set(key, applied);
     }
     return applied;

@@ -24,13 +24,13 @@ interface Leader {
 
 export class LeaderStates {
   readonly orders = new ValueInterner<LeaderRequest>();
-  readonly #make: MakeMachine;
+  readonly #createMachine: MakeMachine;
   readonly #lossesMax: number;
   readonly #leaders = new ValueInterner<Leader>();
   readonly #transitions = new Map<string, number>();
 
-  constructor(make: MakeMachine, lossesMax: number) {
-    this.#make = make;
+  constructor(createMachine: MakeMachine, lossesMax: number) {
+    this.#createMachine = createMachine;
     this.#lossesMax = lossesMax;
   }
 
@@ -39,12 +39,12 @@ export class LeaderStates {
   }
 
   /** Returns the leader's state after one more input. */
-  afterInput(leaderId: number, news: LeaderInput): number {
-    const key = `${leaderId} ${JSON.stringify(news)}`;
+  afterInput(leaderId: number, input: LeaderInput): number {
+    const key = `${leaderId} ${JSON.stringify(input)}`;
     let next = this.#transitions.get(key);
     if (next === undefined) {
       const { history } = this.get(leaderId);
-      next = this.afterHistory({ ...history, news: [...history.news, news] });
+      next = this.afterHistory({ ...history, news: [...history.news, input] });
       this.#transitions.set(key, next);
     }
     return next;
@@ -56,18 +56,35 @@ export class LeaderStates {
    */
   afterHistory(history: LeaderHistory): number {
     const { group, term, news } = history;
-    const { asks, open, isResting, snapshot } = replayLeader(history, this.#make);
-    const commandIds = asks.map((ask) => this.orders.intern(ask));
-    const orders = [...new Set(commandIds)].sort((a, b) => a - b);
-    const waiting = open.map((ask) => ({ ask, order: commandIds[ask]! }));
+    const {
+      asks: requests,
+      open,
+      isResting,
+      snapshot,
+    } = replayLeader(history, this.#createMachine);
+    const commandIds = requests.map((request) => this.orders.intern(request));
+    const sentCommandIds = [...new Set(commandIds)].sort((a, b) => a - b);
+    const waiting = open.map((requestIndex) => ({
+      ask: requestIndex,
+      order: commandIds[requestIndex]!,
+    }));
     const losses = news.filter(
       (input) => input.type === 'answered' && input.answer === undefined,
     ).length;
     const awaited = waiting.map(({ order }) => order);
-    const identity = [group, term, snapshot, orders, awaited, isResting, losses, commandIds.at(-1)];
+    const identity = [
+      group,
+      term,
+      snapshot,
+      sentCommandIds,
+      awaited,
+      isResting,
+      losses,
+      commandIds.at(-1),
+    ];
     const mayLose = losses < this.#lossesMax;
     return this.#leaders.intern(
-      { group, term, history, orders, open: waiting, isResting, mayLose },
+      { group, term, history, orders: sentCommandIds, open: waiting, isResting, mayLose },
       JSON.stringify(identity),
     );
   }
@@ -116,8 +133,8 @@ export interface LeaderState {
 }
 
 /** Replays a leader's history. */
-export function replayLeader(history: LeaderHistory, make: MakeMachine): LeaderState {
-  const leader = new LeaderReplay(history, make);
+export function replayLeader(history: LeaderHistory, createMachine: MakeMachine): LeaderState {
+  const leader = new LeaderReplay(history, createMachine);
   for (const input of history.news) leader.deliver(input);
   return leader.state;
 }
@@ -129,18 +146,18 @@ class LeaderReplay {
   readonly #machine: Machine;
   readonly #group: string;
   readonly #requests: LeaderRequest[] = [];
-  readonly #pending = new Map<number, (answer: unknown) => void>();
+  readonly #pending = new Map<number, (response: unknown) => void>();
   readonly #deferred: (() => void)[] = [];
   #timers: (() => void)[] = [];
 
-  constructor({ group, term, snapshot }: LeaderHistory, make: MakeMachine) {
+  constructor({ group, term, snapshot }: LeaderHistory, createMachine: MakeMachine) {
     this.#group = group;
-    this.#machine = make(
+    this.#machine = createMachine(
       group,
       (to, command) =>
         new SyncPromise((resolve, reject) =>
-          this.#send({ to, command }, (answer) =>
-            answer === undefined ? reject(new Error('no answer')) : resolve(answer),
+          this.#send({ to, command }, (response) =>
+            response === undefined ? reject(new Error('no answer')) : resolve(response),
           ),
         ),
     );
@@ -150,9 +167,9 @@ class LeaderReplay {
   }
 
   get state(): LeaderState {
-    const [asks, open] = [this.#requests, [...this.#pending.keys()]];
+    const [requests, open] = [this.#requests, [...this.#pending.keys()]];
     const snapshot = snapshotOf(this.#machine);
-    return { asks, open, isResting: this.#timers.length > 0, snapshot };
+    return { asks: requests, open, isResting: this.#timers.length > 0, snapshot };
   }
 
   deliver(input: LeaderInput): void {
@@ -166,7 +183,7 @@ class LeaderReplay {
     this.#runDeferred();
   }
 
-  #send(request: LeaderRequest, onResponse: (answer: unknown) => void): void {
+  #send(request: LeaderRequest, onResponse: (response: unknown) => void): void {
     this.#pending.set(this.#requests.length, onResponse);
     this.#requests.push(request);
   }
@@ -190,7 +207,7 @@ class LeaderReplay {
         },
       },
       propose: (command, ended = () => {}) =>
-        this.#send({ to: this.#group, command }, (answer) => ended(answer !== undefined)),
+        this.#send({ to: this.#group, command }, (response) => ended(response !== undefined)),
     };
   }
 }

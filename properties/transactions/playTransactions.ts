@@ -47,7 +47,7 @@ export function transactionsRun(
     return instrument(sharded(shardedLists(), options), server);
   };
   const requests = load.filter((item) => stepsOf(item) !== undefined);
-  const view = viewOf(requests, () => askers.waiting > 0);
+  const view = viewOf(requests, () => clients.waiting > 0);
   const newest = new Map<string, AppliedInGroup>();
   const groupsLaws: readonly GroupsLaw[] = [
     observerLaw(
@@ -56,10 +56,10 @@ export function transactionsRun(
           newest.set(applied.group, applied);
         }
       },
-      () => askers.sometimes,
+      () => clients.sometimes,
     ),
     allOrNothing(view),
-    strictSerializability(() => askers.history),
+    strictSerializability(() => clients.history),
   ];
   const others = load.filter((item) => stepsOf(item) === undefined);
   const groups = new SimulatedGroups({
@@ -70,14 +70,14 @@ export function transactionsRun(
     laws: perGroupLaws,
     groupsLaws,
   });
-  const askers = new TransactionClients(groups, names);
+  const clients = new TransactionClients(groups, names);
   for (const { at, client, command } of requests) {
-    groups.clock.schedule(at, () => askers.ask(client, command as TransactionWish));
+    groups.clock.schedule(at, () => clients.ask(client, command as TransactionWish));
   }
   /** Whether any group's newest state has a locked shard. */
   const isHeld = () =>
     [...newest.values()].some(({ machine }) => statusOf(machine).transactions !== undefined);
-  return { groups, askers, isHeld };
+  return { groups, askers: clients, isHeld };
 }
 
 /** A pseudo-invariant that only reports applied entries and contributes coverage counters. */

@@ -69,8 +69,8 @@ export class ReadClients {
     const { actor, isPaused = true } = servers[client % servers.length] ?? {};
     if (actor === undefined || isPaused) return undefined;
     try {
-      const answer = actor.stateMachine.query!(jsonCodec.encode(query)) as List;
-      return { index: actor.lastApplied, answer };
+      const list = actor.stateMachine.query!(jsonCodec.encode(query)) as List;
+      return { index: actor.lastApplied, answer: list };
     } catch {
       return 'elsewhere';
     }
@@ -89,8 +89,8 @@ export class ReadClients {
     const { groups } = this.#options;
     const batcher =
       this.#batchers.get(client) ??
-      new SharedReadings((group, asked, onValidated) => {
-        groups.request({ client, group, query: codec!.query(asked) }, ({ output }) =>
+      new SharedReadings((group, readings, onValidated) => {
+        groups.request({ client, group, query: codec!.query(readings) }, ({ output }) =>
           onValidated(codec!.readAnswer(output)),
         );
       }, rightClock(groups.clock));

@@ -173,13 +173,13 @@ export class TransactionClients {
     commandsMax = Number.POSITIVE_INFINITY,
   ): AskGroup<ListStep, unknown> {
     let sentCount = 0;
-    return (group, order, onResponse) => {
+    return (group, protocolCommand, onResponse) => {
       if (++sentCount > commandsMax) return;
       this.orders++;
-      if (order.order === 'begin' && transactionIdsIn(order.parts).size > 1) {
+      if (protocolCommand.order === 'begin' && transactionIdsIn(protocolCommand.parts).size > 1) {
         this.sometimes['several transactions were carried out as one']++;
       }
-      const command = codec!.order(order);
+      const command = codec!.order(protocolCommand);
       this.#groups.request({ client, group, command }, ({ outcome, output }) => {
         if (sentCount < commandsMax) onResponse(responseOf(outcome, output));
       });
@@ -218,7 +218,7 @@ function historyFieldsOf(
   return { outcome: 'done', output };
 }
 
-function outputOf(answers: ResultsByGroup<unknown>, group: string, index: number): Output {
-  const result = answers[group]![index]!;
+function outputOf(results: ResultsByGroup<unknown>, group: string, index: number): Output {
+  const result = results[group]![index]!;
   return 'result' in result ? (result.result as Output) : null;
 }

@@ -77,7 +77,7 @@ const countWords: LinesApp<number> = {
   map(_, lines, emit) {
     for (const line of lines) for (const word of line.split(' ')) emit(word, 1);
   },
-  combine: (one, other) => one + other,
+  combine: (item, other) => item + other,
   reduce: (_, values) => [...values].reduce((sum, count) => sum + count, 0),
 };
 
@@ -136,7 +136,7 @@ export class SimulatedFiles {
 
   *#lines(file: number, leftOut: readonly ByteRange[], record: CurrentRecord): Generator<string> {
     for (const { text, from, to } of linesIn(file)) {
-      if (leftOut.some((one) => one.from === from && one.to === to)) continue;
+      if (leftOut.some((item) => item.from === from && item.to === to)) continue;
       record.set(from, to);
       this.#failIfBad(file, { text, from, to });
       yield text;

@@ -15,7 +15,7 @@ export interface Model<World> {
 
 /** Returns the state count and the first violation: `stuck` if a state cannot reach a goal. */
 export function explore<World>({ start, successors, violation, isGoal }: Model<World>) {
-  const seen = new Map([[keyOf(start), 0]]);
+  const stateIds = new Map([[keyOf(start), 0]]);
   const worlds = [start];
   const predecessors: number[][] = [[]];
   const goals: number[] = [];
@@ -25,9 +25,9 @@ export function explore<World>({ start, successors, violation, isGoal }: Model<W
     if (isGoal(worlds[stateId]!)) goals.push(stateId);
     for (const next of successors(worlds[stateId]!)) {
       const key = keyOf(next);
-      const knownId = seen.get(key);
+      const knownId = stateIds.get(key);
       if (knownId === undefined) {
-        seen.set(key, worlds.length);
+        stateIds.set(key, worlds.length);
         worlds.push(next);
         predecessors.push([stateId]);
       } else predecessors[knownId]!.push(stateId);
@@ -151,12 +151,12 @@ export function* moveSteps<W extends World>(
     );
   if (mover === null) {
     const { text } = world.groups[from]!;
-    const begun = apply({ order: 'begin', ...shard, to: `${to}` }, from, (verdict) =>
+    const afterBegin = apply({ order: 'begin', ...shard, to: `${to}` }, from, (verdict) =>
       verdict === 'begun'
         ? { ...withMover({ move: world.index, text, outcome: '' }), index: world.index + 1 }
         : {},
     );
-    if (begun.movers !== world.movers) yield begun;
+    if (afterBegin.movers !== world.movers) yield afterBegin;
     return;
   }
   const { floor } = new TextGroup(world.groups[from]!, `${from}`, tableClass).table;

@@ -36,9 +36,11 @@ export async function moveShards<C>(
   const { codec = jsonShardCodec as ShardCodec<C, unknown>, signal } = options;
   const { clock = systemClock() } = options;
   const result = await from.execute(codec.order({ order: 'begin', first, last, to }));
-  const begun = codec.readAnswer(result) as ShardVerdict | undefined;
-  if (begun?.verdict !== 'begun') {
-    throw new Error(begun?.verdict === 'notBegun' ? begun.reason : 'this group is not sharded');
+  const response = codec.readAnswer(result) as ShardVerdict | undefined;
+  if (response?.verdict !== 'begun') {
+    throw new Error(
+      response?.verdict === 'notBegun' ? response.reason : 'this group is not sharded',
+    );
   }
   for (;;) {
     signal?.throwIfAborted();

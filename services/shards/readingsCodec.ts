@@ -10,7 +10,7 @@ export interface ReadingsCodec<Q, A> {
   readQuery(query: unknown): readonly ShardReading[] | undefined;
   answer(unchanged: readonly boolean[]): A;
   /** Decodes a validation result. Returns undefined for any other, as from earlier releases. */
-  readAnswer(answer: unknown): readonly boolean[] | undefined;
+  readAnswer(result: unknown): readonly boolean[] | undefined;
 }
 
 interface ReadingsEnvelope {
@@ -25,8 +25,8 @@ export const jsonReadingsCodec: ReadingsCodec<unknown, unknown> = {
       | readonly ShardReading[]
       | undefined,
   answer: (unchanged) => ({ '@readings': unchanged }),
-  readAnswer: (answer) =>
-    (answer as ReadingsEnvelope | null | undefined)?.['@readings'] as
+  readAnswer: (result) =>
+    (result as ReadingsEnvelope | null | undefined)?.['@readings'] as
       | readonly boolean[]
       | undefined,
 };
@@ -49,8 +49,8 @@ export function bytesReadingsCodec(
       return readings?.map(([index, ...shards]) => ({ index, shards }));
     },
     answer: (unchanged) => Uint8Array.of(resultOpcode, ...unchanged.map(Number)),
-    readAnswer: (answer) => {
-      const [opcode, ...unchanged] = answer as Uint8Array;
+    readAnswer: (result) => {
+      const [opcode, ...unchanged] = result as Uint8Array;
       return opcode === resultOpcode ? unchanged.map(Boolean) : undefined;
     },
   };

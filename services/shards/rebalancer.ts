@@ -95,10 +95,10 @@ export class ShardGiver<C> {
     const { owned, open, plan } = status();
     if (plan.seeking !== undefined || !mayBegin()) return [];
     const assignedElsewhere = plan.ranges.filter((range) => range.group !== group);
-    const due = owned.flatMap((ownedRange) => within(assignedElsewhere, ownedRange));
+    const misplaced = owned.flatMap((ownedRange) => within(assignedElsewhere, ownedRange));
     return [...open, ...this.#proposed].reduce<readonly ShardRange[]>(
-      (rest, shards) => without(rest, shards),
-      due,
+      (remaining, shards) => without(remaining, shards),
+      misplaced,
     );
   }
 }
@@ -200,9 +200,9 @@ class MoveStream<C> {
       status,
       moveWindow,
     } = this.#options;
-    const due = nextShards();
-    if (due === undefined) return this.#send('nothingDue');
-    const shards = moveWindow.nextRange(due);
+    const misplaced = nextShards();
+    if (misplaced === undefined) return this.#send('nothingDue');
+    const shards = moveWindow.nextRange(misplaced);
     proposed.add(shards);
     const sentMs = office.clock.monotonicMs();
     office.propose(codec.order({ order: 'begin', ...shards, to }), () => {

@@ -15,14 +15,14 @@ import type { ShardStatus } from './shardStatus.js';
  * a control command and `answer` encodes its result. The default codec uses JSON.
  */
 export interface ShardCodec<C, R> {
-  order(order: ShardOrder): C;
+  order(controlCommand: ShardOrder): C;
   /** Decodes a control command. Returns undefined for any other command. */
   readOrder(command: C): ShardOrder | undefined;
   /** The query that returns a {@link ShardStatus}. */
   readonly statusQuery: C;
   isStatusQuery(query: unknown): boolean;
-  answer(answer: ShardVerdict | ShardStatus): R;
-  readAnswer(answer: unknown): ShardVerdict | ShardStatus | undefined;
+  answer(result: ShardVerdict | ShardStatus): R;
+  readAnswer(result: unknown): ShardVerdict | ShardStatus | undefined;
   /** The codec for cross-group transactions. Without it, they are disabled. */
   readonly transactions?: TransactionCodec<C, R> | undefined;
   /** The codec for validating read-only transactions. Without it, they cannot be validated. */
@@ -35,19 +35,21 @@ interface ShardEnvelope {
 
 /** The codec for JSON commands and results. */
 export const jsonShardCodec: ShardCodec<unknown, unknown> = {
-  order: (order) => ({
-    '@shards': carriesChunk(order) ? { ...order, bytes: toBase64(order.bytes) } : order,
+  order: (controlCommand) => ({
+    '@shards': carriesChunk(controlCommand)
+      ? { ...controlCommand, bytes: toBase64(controlCommand.bytes) }
+      : controlCommand,
   }),
   readOrder(command) {
-    const order = (command as ShardEnvelope | null | undefined)?.['@shards'];
-    if (order === undefined || order === 'status') return undefined;
-    if (!carriesChunk(order)) return order;
-    return { ...order, bytes: fromBase64(order.bytes as unknown as string) };
+    const controlCommand = (command as ShardEnvelope | null | undefined)?.['@shards'];
+    if (controlCommand === undefined || controlCommand === 'status') return undefined;
+    if (!carriesChunk(controlCommand)) return controlCommand;
+    return { ...controlCommand, bytes: fromBase64(controlCommand.bytes as unknown as string) };
   },
   statusQuery: { '@shards': 'status' },
   isStatusQuery: (query) => (query as ShardEnvelope | null | undefined)?.['@shards'] === 'status',
-  answer: (answer) => answer,
-  readAnswer: (answer) => answer as ShardVerdict | ShardStatus,
+  answer: (result) => result,
+  readAnswer: (result) => result as ShardVerdict | ShardStatus,
   transactions: jsonTransactionCodec,
   readings: jsonReadingsCodec,
 };

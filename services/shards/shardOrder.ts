@@ -80,8 +80,10 @@ const controlOpcode = 120;
 const headerBytes = 1 + 4;
 
 /** Encodes a control command: opcode, JSON length (u32, big-endian), JSON text, raw chunk. */
-export function encodeShardOrder(order: ShardOrder): Uint8Array {
-  const { bytes = noBytes, ...header } = order as ShardOrder & { readonly bytes?: Uint8Array };
+export function encodeShardOrder(controlCommand: ShardOrder): Uint8Array {
+  const { bytes = noBytes, ...header } = controlCommand as ShardOrder & {
+    readonly bytes?: Uint8Array;
+  };
   const text = new TextEncoder().encode(JSON.stringify(header));
   const command = new Uint8Array(headerBytes + text.length + bytes.length);
   command[0] = controlOpcode;
@@ -102,8 +104,10 @@ export function decodeShardOrder(command: Uint8Array): ShardOrder | undefined {
 }
 
 /** Whether a command carries a chunk of shard data. */
-export function carriesChunk(order: ShardOrder): order is ShardOrderOf<'stage' | 'decide'> {
-  return order.order === 'stage' || order.order === 'decide';
+export function carriesChunk(
+  controlCommand: ShardOrder,
+): controlCommand is ShardOrderOf<'stage' | 'decide'> {
+  return controlCommand.order === 'stage' || controlCommand.order === 'decide';
 }
 
 const noBytes = new Uint8Array(0);

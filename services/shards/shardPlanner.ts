@@ -28,22 +28,26 @@ export class ShardPlanner {
     this.#options = options;
   }
 
-  /** Applies an event to the plan, if this group is the planner. `known` is its newest plan. */
-  plan(event: ShardsEvent, known: ShardConfiguration, at: number): ShardVerdict {
+  /** Applies an event to `currentPlan`, if this group is the planner. */
+  plan(event: ShardsEvent, currentPlan: ShardConfiguration, at: number): ShardVerdict {
     const validationError = flawOf(event);
     if (validationError !== undefined) return rejected(validationError);
     const { group } = this.#options;
-    const before = known.number === 0 ? this.#initialConfiguration(event) : known;
+    const before = currentPlan.number === 0 ? this.#initialConfiguration(event) : currentPlan;
     const planner = before?.planner;
     if (planner === undefined) return rejected('this group is not the planner and knows no plan');
-    const successor = successorOf(planner, event, known);
+    const successor = successorOf(planner, event, currentPlan);
     if (planner === group && successor !== undefined) {
       return rejected(`group ${group} cannot declare itself lost`);
     }
     const nextPlanner = successor ?? planner;
     if (nextPlanner !== group)
       return rejected(`group ${nextPlanner} has the plan: ask there`, nextPlanner);
-    return this.#step(successor === undefined ? before! : withNewPlanner(known, group), event, at);
+    return this.#step(
+      successor === undefined ? before! : withNewPlanner(currentPlan, group),
+      event,
+      at,
+    );
   }
 
   #step(before: ShardConfiguration, event: ShardsEvent, at: number): ShardVerdict {
@@ -100,8 +104,12 @@ function withoutFirstGroup(
   return { ...event, groups };
 }
 
-function withNewPlanner(known: ShardConfiguration, planner: string): ShardConfiguration {
-  return { ...known, planner, takeovers: [...(known.takeovers ?? []), known.number] };
+function withNewPlanner(currentPlan: ShardConfiguration, planner: string): ShardConfiguration {
+  return {
+    ...currentPlan,
+    planner,
+    takeovers: [...(currentPlan.takeovers ?? []), currentPlan.number],
+  };
 }
 
 /** If the event declares the planner lost, returns its successor: the first remaining group. */

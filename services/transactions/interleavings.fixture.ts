@@ -165,8 +165,8 @@ class Exploration {
       for (const floor of floors) {
         const open: TransactionRecord<Append> = { transaction, parts };
         const commands = commandsToSend<Append, string>(coordinator, open, floor);
-        for (const [group, order] of commands) {
-          const [groups, result] = this.#applyTransactionCommand(world, group, order);
+        for (const [group, protocolCommand] of commands) {
+          const [groups, result] = this.#applyTransactionCommand(world, group, protocolCommand);
           yield this.#deliver(
             { ...world, groups },
             transactionIndex,
@@ -187,8 +187,8 @@ class Exploration {
   ): World {
     const [id, coordinators] = world.begun[transactionIndex]!;
     const next = this.#step(coordinator, event);
-    const isOver = this.#coordinatorStates.all[next]!.startsWith('{"value":"ended"');
-    if (isOver || coordinators.includes(next)) return world;
+    const isFinished = this.#coordinatorStates.all[next]!.startsWith('{"value":"ended"');
+    if (isFinished || coordinators.includes(next)) return world;
     const nextCoordinators = [...coordinators, next].sort((a, b) => a - b);
     const isDone =
       event.type === 'decided' && event.isDone && !world.ended.includes(`${transactionIndex}`);
@@ -204,8 +204,8 @@ class Exploration {
     const shards = { first: shard, last: shard };
     const moveState = world.moving[moveIndex]!;
     if (moveState === null) {
-      const order = { order: 'begin', ...shards, to: `${to}` } as const;
-      const [groups, result] = this.#applyShardCommand(world, shard, order);
+      const protocolCommand = { order: 'begin', ...shards, to: `${to}` } as const;
+      const [groups, result] = this.#applyShardCommand(world, shard, protocolCommand);
       if (result.verdict !== 'begun') return;
       const moving = world.moving.with(moveIndex, [result.move, '']);
       yield { ...world, groups, moving, index: world.index + 1 };
@@ -213,14 +213,14 @@ class Exploration {
     }
     const [move, outcome] = moveState;
     if (outcome !== '') {
-      const order = { order: 'end', move, isTaken: outcome === 'taken' } as const;
-      yield { ...world, groups: this.#applyShardCommand(world, shard, order)[0] };
+      const protocolCommand = { order: 'end', move, isTaken: outcome === 'taken' } as const;
+      yield { ...world, groups: this.#applyShardCommand(world, shard, protocolCommand)[0] };
       return;
     }
     // The mover waits until the shard is unlocked, or aborts the move.
     if (this.#viewOf(world.groups[shard]!).locked.includes(shard)) {
-      const order = { order: 'end', move, isTaken: false } as const;
-      yield { ...world, groups: this.#applyShardCommand(world, shard, order)[0] };
+      const protocolCommand = { order: 'end', move, isTaken: false } as const;
+      yield { ...world, groups: this.#applyShardCommand(world, shard, protocolCommand)[0] };
       return;
     }
     const bytes = new TextEncoder().encode(
@@ -247,14 +247,23 @@ class Exploration {
     }
   }
 
-  #applyTransactionCommand(world: World, group: string, order: TransactionCommand<Append, string>) {
-    const [groups, result] = this.#apply(world, Number(group), { '@transactions': order });
+  #applyTransactionCommand(
+    world: World,
+    group: string,
+    protocolCommand: TransactionCommand<Append, string>,
+  ) {
+    const [groups, result] = this.#apply(world, Number(group), {
+      '@transactions': protocolCommand,
+    });
     return [groups, (result as TransactionResult)['@transactions']] as const;
   }
 
-  #applyShardCommand(world: World, group: number, order: ShardOrder) {
-    const bytes = order.order === 'decide' && btoa(String.fromCharCode(...order.bytes));
-    const command = { '@shards': bytes === false ? order : { ...order, bytes } };
+  #applyShardCommand(world: World, group: number, protocolCommand: ShardOrder) {
+    const bytes =
+      protocolCommand.order === 'decide' && btoa(String.fromCharCode(...protocolCommand.bytes));
+    const command = {
+      '@shards': bytes === false ? protocolCommand : { ...protocolCommand, bytes },
+    };
     return this.#apply(world, group, command) as readonly [readonly number[], ShardVerdict];
   }
 

@@ -164,12 +164,12 @@ function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void)
           member.done(outcome);
         } else if (outcome.type !== 'done') transactAlone(member);
         else {
-          const answers: Record<string, readonly CommandResult<R>[]> = {};
+          const results: Record<string, readonly CommandResult<R>[]> = {};
           for (const { group, first, end } of parts[index]!) {
             const groupResults = outcome.answers[group];
-            if (groupResults !== undefined) answers[group] = groupResults.slice(first, end);
+            if (groupResults !== undefined) results[group] = groupResults.slice(first, end);
           }
-          member.done({ type: 'done', answers });
+          member.done({ type: 'done', answers: results });
         }
       }
     },

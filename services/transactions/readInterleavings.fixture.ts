@@ -67,14 +67,14 @@ export class Groups {
 
   transact(
     group: number,
-    order: TransactionCommand<unknown, unknown>,
+    command: TransactionCommand<unknown, unknown>,
   ): TransactionVerdict<unknown> {
     const { transactions } = jsonShardCodec;
-    return transactions!.readAnswer(this.apply(group, transactions!.order(order)))!;
+    return transactions!.readAnswer(this.apply(group, transactions!.order(command)))!;
   }
 
-  order(group: number, order: ShardOrder): ShardVerdict {
-    return this.apply(group, jsonShardCodec.order(order)) as ShardVerdict;
+  order(group: number, command: ShardOrder): ShardVerdict {
+    return this.apply(group, jsonShardCodec.order(command)) as ShardVerdict;
   }
 
   /** Serializes a shard for transfer to another group. */
@@ -139,10 +139,15 @@ export function exploreReads(
   const counts = { read: 0, changing: 0 };
   const violations = new Set<string>();
   forEachChoiceSequence((choose) => {
-    const { seen, moments: observedStates } = play({ shards, activities, behindMax, choose });
-    counts[seen === 'changing' ? 'changing' : 'read']++;
-    if (seen === 'changing' || observedStates.has(seen)) return;
-    violations.add(`read ${seen}, but the states were ${[...observedStates].join(' or ')}`);
+    const { seen: observed, moments: observedStates } = play({
+      shards,
+      activities,
+      behindMax,
+      choose,
+    });
+    counts[observed === 'changing' ? 'changing' : 'read']++;
+    if (observed === 'changing' || observedStates.has(observed)) return;
+    violations.add(`read ${observed}, but the states were ${[...observedStates].join(' or ')}`);
   });
   return { counts, violations: [...violations] };
 }
@@ -162,7 +167,7 @@ interface RunOptions {
 function play({ shards, activities, behindMax, choose }: RunOptions) {
   const groups = new Groups(behindMax > 0);
   const observedStates = new Set<string>();
-  let seen: string | undefined;
+  let observed: string | undefined;
   /** The reader's pending requests, delivered in FIFO or LIFO order. */
   const pendingRequests: (() => void)[] = [];
   const isReversed = choose(2) === 1;
@@ -171,7 +176,7 @@ function play({ shards, activities, behindMax, choose }: RunOptions) {
     const options = {
       clock: { schedule: () => () => {} },
       parts() {
-        if (++attempts > 1) seen = 'changing';
+        if (++attempts > 1) observed = 'changing';
         return shards.map((shard) => ({
           group: `${groups.ownerOf(shard)}`,
           query: shard,
@@ -195,13 +200,13 @@ function play({ shards, activities, behindMax, choose }: RunOptions) {
       },
     };
     readTransaction<number, string, string>(options, (outcome) => {
-      seen = (outcome as Extract<typeof outcome, { type: 'read' }>).whole;
+      observed = (outcome as Extract<typeof outcome, { type: 'read' }>).whole;
     });
   };
   pendingRequests.push(begin);
   const running = activities.map((activity) => activity(groups));
   let hasBegun = false;
-  while (seen === undefined) {
+  while (observed === undefined) {
     const chosen = choose(running.length + 1);
     if (chosen === running.length) {
       hasBegun = true;
@@ -209,7 +214,7 @@ function play({ shards, activities, behindMax, choose }: RunOptions) {
     } else if (running[chosen]!.next().done) running.splice(chosen, 1);
     if (hasBegun) observedStates.add(JSON.stringify(shards.map((shard) => groups.texts[shard])));
   }
-  return { seen, moments: observedStates };
+  return { seen: observed, moments: observedStates };
 }
 
 /** Calls `run` once for every possible sequence of choices. */

@@ -33,7 +33,7 @@ export interface ReadTransactionOptions<Q, A, T> {
   /** Reads one part. The first attempt may read stale state; retries need fresh state. */
   look(part: ReadPart<Q>, isFirst: boolean, onRead: (result: Look<A>) => void): void;
   /** Combines the results of the parts. */
-  join(answers: readonly A[]): T;
+  join(partResults: readonly A[]): T;
   /** Checks that the shards are unchanged. Reports undefined if the group does not respond. */
   isSame(
     group: string,
@@ -89,22 +89,28 @@ class ReadAttempt<Q, A, T> {
     const onResponse = this.#whenAll(parts.length, () => {
       this.#validate(parts, results, options.join(results.map(({ answer }) => answer)));
     });
-    for (const [index, part] of parts.entries()) {
+    for (const [partIndex, part] of parts.entries()) {
       options.look(part, this.#attempt === 1, (result) => {
-        if (typeof result === 'object') results[index] = result;
+        if (typeof result === 'object') results[partIndex] = result;
         onResponse(result === 'silent' ? part.group : result !== 'elsewhere');
       });
     }
   }
 
-  #validate(parts: readonly ReadPart<Q>[], all: readonly IndexedResult<A>[], whole: T): void {
+  #validate(
+    parts: readonly ReadPart<Q>[],
+    results: readonly IndexedResult<A>[],
+    combined: T,
+  ): void {
     const isRepeated = this.#attempt > 1;
-    const heard = this.#whenAll(parts.length, () =>
-      this.#done({ type: 'read', whole, isRepeated }),
+    const onValidated = this.#whenAll(parts.length, () =>
+      this.#done({ type: 'read', whole: combined, isRepeated }),
     );
     for (const [partIndex, { group, shards }] of parts.entries()) {
-      const { index } = all[partIndex]!;
-      this.#options.isSame(group, { index, shards }, (isUnchanged) => heard(isUnchanged ?? group));
+      const { index } = results[partIndex]!;
+      this.#options.isSame(group, { index, shards }, (isUnchanged) =>
+        onValidated(isUnchanged ?? group),
+      );
     }
   }
 

@@ -96,7 +96,8 @@ export class RecoveryCoordinator<C, R> {
       const coordinator = new Coordinator<C, R>({
         transaction,
         lowWatermark: () => this.#options.participant().lowWatermark,
-        send: (group, order, onResponse) => this.#send(group, order, onResponse),
+        send: (group, protocolCommand, onResponse) =>
+          this.#send(group, protocolCommand, onResponse),
         clock,
         isRecovery: true,
         onFinished: () => {},
@@ -122,14 +123,16 @@ export class RecoveryCoordinator<C, R> {
 
   #send(
     group: string,
-    order: TransactionCommand<C, R>,
-    onResponse: (answer: ParticipantResponse<R>) => void,
+    protocolCommand: TransactionCommand<C, R>,
+    onResponse: (result: ParticipantResponse<R>) => void,
   ): void {
     const { codec, neighbours, office, isLost } = this.#options;
     if (isLost(group)) {
-      return office.clock.defer(() => onResponse(lostGroupResponses[order.order as 'hold']));
+      return office.clock.defer(() =>
+        onResponse(lostGroupResponses[protocolCommand.order as 'hold']),
+      );
     }
-    const command = codec.order(order);
+    const command = codec.order(protocolCommand);
     const onNoResponse = () => onResponse({ verdict: 'unknown', reason: 'no response' });
     if (group === this.#options.group) {
       // The participant state records the outcome; only the original coordinator needs results.

@@ -72,10 +72,10 @@ export class ShardTransactions<C, R> {
   /** Applies a command of the transaction protocol. Returns undefined for any other command. */
   apply(command: C, entry: AppliedEntry): R | undefined {
     const { codec, machine } = this.#options;
-    const order = codec?.readOrder(command);
-    if (order === undefined) return undefined;
+    const protocolCommand = codec?.readOrder(command);
+    if (protocolCommand === undefined) return undefined;
     machine.tick?.(entry.at);
-    const verdict: TransactionVerdict<R> = this.#participant.apply(order, entry);
+    const verdict: TransactionVerdict<R> = this.#participant.apply(protocolCommand, entry);
     this.#recovery?.reconcile();
     return codec!.answer(verdict);
   }

@@ -115,7 +115,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
 
   #sendCommand(
     group: string,
-    order: TransactionCommand<C, R>,
+    command: TransactionCommand<C, R>,
     onResponse: (response: ParticipantResponse<R>) => void,
   ): void {
     const { transactions } = this.#codec;
@@ -127,7 +127,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
       const verdict = error.outcome === 'notDone' ? 'notDone' : 'unknown';
       onResponse({ verdict: isTooLarge ? 'malformed' : verdict, reason: String(error.message) });
     };
-    this.#connectionOf(group).execute(transactions.order(order)).then(onResult, onError);
+    this.#connectionOf(group).execute(transactions.order(command)).then(onResult, onError);
   }
 
   /** Groups the commands' indexes by the last known owner of their shards. */

@@ -21,8 +21,8 @@ export class SignsOfLife<C, R> {
 
   constructor(send: AskGroup<C, R>, clock: Clock) {
     this.#clock = clock;
-    this.send = (group, order, onResponse) =>
-      send(group, order, (response) => {
+    this.send = (group, command, onResponse) =>
+      send(group, command, (response) => {
         const hasResponded = response.verdict !== 'unknown' && response.verdict !== 'notDone';
         if (hasResponded) this.#lastResponseMs.set(group, clock.monotonicMs());
         onResponse(response);

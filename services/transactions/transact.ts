@@ -116,8 +116,8 @@ class RetryLoop<C, R> {
     const { group } = parts[0]!;
     switch (response.verdict) {
       case 'begun': {
-        const { transaction, life, floor } = response;
-        return this.#coordinate({ transaction, life, parts }, floor);
+        const { transaction, life, floor: lowWatermark } = response;
+        return this.#coordinate({ transaction, life, parts }, lowWatermark);
       }
       case 'decided':
         return this.#finish({ type: 'done', answers: { [group]: response.answers ?? [] } });
@@ -163,7 +163,7 @@ class RetryLoop<C, R> {
   }
 
   /** Coordinates the transaction until it finishes or the deadline passes. */
-  #coordinate(transaction: TransactionRecord<C>, floor: number): void {
+  #coordinate(transaction: TransactionRecord<C>, lowWatermark: number): void {
     const {
       signs: probe,
       clock,
@@ -179,7 +179,7 @@ class RetryLoop<C, R> {
     };
     const coordinator = new Coordinator<C, R>({
       transaction,
-      lowWatermark: () => floor,
+      lowWatermark: () => lowWatermark,
       send: probe.send,
       clock,
       isRecovery: false,
@@ -188,13 +188,13 @@ class RetryLoop<C, R> {
       onCommitted: () => {
         if (returnsAtCommit === true) reportOnce(() => this.#done({ type: 'done', answers: {} }));
       },
-      onFinished(end) {
+      onFinished(result) {
         cancel();
-        reportOnce(() => conclude(end));
+        reportOnce(() => conclude(result));
         onSettledOrBlocked?.();
       },
     });
-    const conclude = (end: CoordinatorResult<R>) => this.#conclude(transaction, end);
+    const conclude = (result: CoordinatorResult<R>) => this.#conclude(transaction, result);
     const cancel = clock.schedule(this.#deadlineMs - clock.monotonicMs(), () => {
       coordinator.stop();
       const reason = 'not all groups have answered in time';
@@ -205,17 +205,17 @@ class RetryLoop<C, R> {
 
   #conclude(
     { parts }: TransactionRecord<C>,
-    { isCommitted: isDone, answers, abortReason: why }: CoordinatorResult<R>,
+    { isCommitted, answers, abortReason }: CoordinatorResult<R>,
   ): void {
-    if (isDone === false) {
-      return why === undefined
+    if (isCommitted === false) {
+      return abortReason === undefined
         ? this.#retry('lock conflict with another transaction')
-        : this.#onRejected(why);
+        : this.#onRejected(abortReason);
     }
     const hasAllResults = parts.every(({ group }) => Object.hasOwn(answers, group));
-    if (isDone === true && hasAllResults) return this.#finish({ type: 'done', answers });
+    if (isCommitted === true && hasAllResults) return this.#finish({ type: 'done', answers });
     const reason =
-      isDone === true
+      isCommitted === true
         ? 'committed, but the results were lost'
         : 'the outcome is no longer recorded';
     this.#finish({ type: 'unknown', reason });

@@ -6,12 +6,12 @@ import type { TransactionCommand, TransactionVerdict } from './transactionOrder.
  * encodes a protocol command and `answer` encodes its response.
  */
 export interface TransactionCodec<C, R> {
-  order(order: TransactionCommand<C, R>): C;
+  order(protocolCommand: TransactionCommand<C, R>): C;
   /** Decodes a protocol command. Returns undefined for any other command. */
   readOrder(command: C): TransactionCommand<C, R> | undefined;
   answer(verdict: TransactionVerdict<R>): R;
   /** Decodes a protocol response. Returns undefined for any other result. */
-  readAnswer(answer: unknown): TransactionVerdict<R> | undefined;
+  readAnswer(result: unknown): TransactionVerdict<R> | undefined;
 }
 
 interface TransactionEnvelope {
@@ -20,14 +20,14 @@ interface TransactionEnvelope {
 
 /** The codec for JSON commands and results. */
 export const jsonTransactionCodec: TransactionCodec<unknown, unknown> = {
-  order: (order) => ({ '@transactions': order }),
+  order: (protocolCommand) => ({ '@transactions': protocolCommand }),
   readOrder: (command) =>
     (command as TransactionEnvelope | null | undefined)?.['@transactions'] as
       | TransactionCommand<unknown, unknown>
       | undefined,
   answer: (verdict) => ({ '@transactions': verdict }),
-  readAnswer: (answer) =>
-    (answer as TransactionEnvelope | null | undefined)?.['@transactions'] as
+  readAnswer: (result) =>
+    (result as TransactionEnvelope | null | undefined)?.['@transactions'] as
       | TransactionVerdict<unknown>
       | undefined,
 };
@@ -38,15 +38,15 @@ export function bytesTransactionCodec(
   responseOpcode: number,
 ): TransactionCodec<Uint8Array, Uint8Array> {
   return {
-    order: (order) => encodeWithBytes(commandOpcode, order),
+    order: (protocolCommand) => encodeWithBytes(commandOpcode, protocolCommand),
     readOrder: (command) =>
       command[0] === commandOpcode
         ? (decodeWithBytes(command) as TransactionCommand<Uint8Array, Uint8Array>)
         : undefined,
     answer: (verdict) => encodeWithBytes(responseOpcode, verdict),
-    readAnswer: (answer) =>
-      (answer as Uint8Array)[0] === responseOpcode
-        ? (decodeWithBytes(answer as Uint8Array) as TransactionVerdict<Uint8Array>)
+    readAnswer: (result) =>
+      (result as Uint8Array)[0] === responseOpcode
+        ? (decodeWithBytes(result as Uint8Array) as TransactionVerdict<Uint8Array>)
         : undefined,
   };
 }

@@ -14,7 +14,7 @@ import type { GroupLoadItem } from './groupsSchedule.js';
 /** Routing rules: how clients find the group that serves a request. */
 export interface Directions {
   /** The partition that a command or query accesses. Each partition belongs to one group. */
-  partOf(what: unknown): number | string;
+  partOf(request: unknown): number | string;
   /**
    * Interprets a redirect. Returns the group to try next, an empty string to retry the same group,
    * or undefined if the outcome is not a redirect.

@@ -82,16 +82,16 @@ async function* transcode(
 
 /** Reads the first bytes without consuming them: `all` still yields the whole input. */
 async function peek(input: Bytes): Promise<{ readonly first: Uint8Array; readonly all: Bytes }> {
-  const rest = input[Symbol.asyncIterator]();
+  const iterator = input[Symbol.asyncIterator]();
   let first: Uint8Array = new Uint8Array();
   while (first.length < magicBytes) {
-    const { done, value } = await rest.next();
+    const { done, value } = await iterator.next();
     if (done === true) break;
     first = Buffer.concat([first, value]);
   }
   async function* all(): AsyncGenerator<Uint8Array> {
     if (first.length > 0) yield first;
-    yield* { [Symbol.asyncIterator]: () => rest };
+    yield* { [Symbol.asyncIterator]: () => iterator };
   }
   return { first, all: all() };
 }

@@ -6,7 +6,7 @@ interface RunHead {
   readonly entry: KeyValues;
   /** The run's index. It breaks ties, so that the merge is stable. */
   readonly runIndex: number;
-  readonly rest: Iterator<KeyValues>;
+  readonly iterator: Iterator<KeyValues>;
 }
 
 /** Merges runs that are sorted by `order`, holding one entry of each in memory. */
@@ -17,20 +17,20 @@ export function* mergeRuns(
   const heap: RunHead[] = [];
   const iterators = runs.map((run) => run[Symbol.iterator]());
   try {
-    iterators.forEach((rest, runIndex) => {
-      const { done, value } = rest.next();
-      if (done !== true) siftUp(heap, { entry: value, runIndex, rest }, order);
+    iterators.forEach((iterator, runIndex) => {
+      const { done, value } = iterator.next();
+      if (done !== true) siftUp(heap, { entry: value, runIndex, iterator }, order);
     });
     while (heap.length > 0) {
-      const { entry, runIndex, rest } = heap[0]!;
+      const { entry, runIndex, iterator } = heap[0]!;
       yield entry;
-      const { done, value } = rest.next();
-      const next = done === true ? heap.pop()! : { entry: value, runIndex, rest };
+      const { done, value } = iterator.next();
+      const next = done === true ? heap.pop()! : { entry: value, runIndex, iterator };
       if (heap.length > 0) siftDown(heap, next, order);
     }
   } finally {
     // Close all runs, even if the consumer stops early.
-    for (const rest of iterators) rest.return?.();
+    for (const iterator of iterators) iterator.return?.();
   }
 }
 
@@ -72,27 +72,27 @@ export interface KeyGroup {
 
 /** An iterator with one entry of lookahead. */
 interface Cursor {
-  readonly rest: Iterator<KeyValues>;
+  readonly iterator: Iterator<KeyValues>;
   next: IteratorResult<KeyValues>;
 }
 
 /** Groups adjacent entries by key. A group's values are valid until the next group is requested. */
 export function* groupPairs(entries: Iterable<KeyValues>): Generator<KeyGroup> {
-  const rest = entries[Symbol.iterator]();
-  const cursor: Cursor = { rest, next: rest.next() };
+  const iterator = entries[Symbol.iterator]();
+  const cursor: Cursor = { iterator, next: iterator.next() };
   try {
     while (cursor.next.done !== true) {
       const { key } = cursor.next.value;
       yield { key, values: valuesOfKey(key, cursor) };
-      while (hasKey(key, cursor.next)) cursor.next = rest.next();
+      while (hasKey(key, cursor.next)) cursor.next = iterator.next();
     }
   } finally {
-    rest.return?.();
+    iterator.return?.();
   }
 }
 
 function* valuesOfKey(key: string, cursor: Cursor): Generator<Json> {
-  for (; hasKey(key, cursor.next); cursor.next = cursor.rest.next())
+  for (; hasKey(key, cursor.next); cursor.next = cursor.iterator.next())
     yield* valuesOf(cursor.next.value);
 }
 
