@@ -38,7 +38,7 @@ describe('a job', () => {
     ['a byte-order mark', 'marked.txt'],
     ['UTF-16', 'utf16.txt'],
     ['gzip', 'packed.gz'],
-    ['an encoding that is named', 'an explicit encoding'],
+    ['an explicit encoding', '--encoding latin1 latin1.txt'],
     ['standard input', '- < marked.txt'],
   ])('reads %s', async (_, input) => {
     for (const app of ['wordCount', 'sort']) {
