@@ -13,11 +13,16 @@ afterEach(() => {
 });
 
 function listen(server: Server): Promise<number> {
+  accepted = 0;
+  server.on('connection', () => accepted++);
   endings.push(() => server.close());
   return new Promise((resolve) => {
     server.listen(0, '127.0.0.1', () => resolve((server.address() as AddressInfo).port));
   });
 }
+
+/** Counts the connections that the servers of a test have accepted. */
+let accepted = 0;
 
 async function open(generator: Generator, port: number, outstanding: number): Promise<Load> {
   const load = await generator.open(port, 'set', outstanding);
@@ -61,9 +66,9 @@ describe('a closed loop in the Redis protocol', () => {
     const port = await redis('+OK\r\n', (count) => {
       together = Math.max(together, count);
     });
-    const load = await open(respGenerator(4), port, 4);
+    const load = await open(respGenerator(64), port, 64);
     expect((await load.drive({ operations: 100 })).operations).toBe(100);
-    expect(together).toBe(1);
+    expect({ accepted, together }).toEqual({ accepted: 64, together: 1 });
   });
 
   it('fails where an operation is refused, and quotes the reply', async () => {
@@ -111,6 +116,12 @@ describe('a closed loop of gRPC calls', () => {
     expect([...paths]).toEqual(['/etcdserverpb.KV/Put']);
     expect(requests).toContain(Buffer.from(putRequest(keyName(0), value)).toString('hex'));
     expect(requests.size).toBe(500);
+  });
+
+  it('opens a TCP connection for each outstanding call if asked to', async () => {
+    const load = await open(grpcGenerator(64), await grpc(Buffer.alloc(5), () => {}), 64);
+    await load.drive({ operations: 128 });
+    expect(accepted).toBe(64);
   });
 
   it('fails where a call ends without a message', async () => {

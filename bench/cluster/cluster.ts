@@ -1,12 +1,10 @@
 /**
- * raftchart against etcd: durable replicated writes and linearizable reads, three servers each, on
- * this machine and the same disk. Both are shown to be durable first; then they take turns, round
- * by round, each driven by the generator that leaves it the most of the processors. What is
- * asserted is ratios within this run.
+ * Compares raftchart with etcd: durable replicated writes and linearizable reads, three servers
+ * each, on this machine and the same disk. Both must first pass the durability checks. Then they
+ * run the same workloads in alternating rounds. All targets are ratios within one run.
  */
 import { makeBenchFolder } from '../benchProcess.js';
 import { figure, tableLines } from '../table.js';
-import { cheapestGenerators } from './cheapestGenerators.js';
 import type { Contender } from './contender.js';
 import { showKill, showSyncs } from './durability.js';
 import { etcdCluster } from './etcdCluster.js';
@@ -21,10 +19,12 @@ import { keyCount } from './workload.js';
 type Print = (line: string) => void;
 
 const targets: readonly Target[] = [
-  { kind: 'set', outstanding: 64, ratioMin: 2 },
-  { kind: 'get', outstanding: 64, ratioMin: 2 },
-  { kind: 'set', outstanding: 1, ratioMin: 1.2 },
-  { kind: 'get', outstanding: 1, ratioMin: 1.2 },
+  { kind: 'set', connections: 64, outstanding: 64, ratioMin: 1 },
+  { kind: 'get', connections: 64, outstanding: 64, ratioMin: 1 },
+  { kind: 'set', connections: 1, outstanding: 64, ratioMin: 2 },
+  { kind: 'get', connections: 1, outstanding: 64, ratioMin: 2 },
+  { kind: 'set', connections: 1, outstanding: 1, ratioMin: 1.2 },
+  { kind: 'get', connections: 1, outstanding: 1, ratioMin: 1.2 },
 ];
 const idleMegabytesMax = 120;
 /** From so many processors in use by others on, a ratio may be theirs as much as ours. */
@@ -67,16 +67,12 @@ export async function compare(
   try {
     const { megabytes } = await prepare(subject, folder, print);
     await prepare(rival, folder, print);
-    const generators = await cheapestGenerators(both, print);
     const ratios: Ratio[] = [];
     let otherCores = 0;
     for (const target of targets) {
-      const [own, other] = await takeTurns(both, generators, target, print);
+      const [own, other] = await takeTurns(both, target, print);
       ratios.push(ratioOf(target, own!, other!));
       otherCores = Math.max(otherCores, own!.otherCores, other!.otherCores);
-    }
-    for (const contender of both) {
-      print(`${contender.name} was driven by ${generators.get(contender)!.name}`);
     }
     printRatios(subject, rival, ratios, print);
     if (otherCores > otherCoresMax) {
@@ -105,7 +101,7 @@ async function prepare(contender: Contender, folder: string, print: Print): Prom
   );
   await showSyncs(contender, folder, print);
   await showKill(contender, print);
-  const load = await contender.generators[0]!.open(await contender.leaderPort(), 'set', 64);
+  const load = await contender.generator(1).open(await contender.leaderPort(), 'set', 64);
   try {
     await load.drive({ operations: keyCount });
   } finally {

@@ -7,8 +7,8 @@ import type { Generator } from './load.js';
 /** Three servers of one system, durable, on this machine. */
 export interface Contender {
   readonly name: string;
-  /** The ways of putting load on it that are worth a comparison. */
-  readonly generators: readonly Generator[];
+  /** Returns a load generator that speaks the system's protocol over this many connections. */
+  generator(connections: number): Generator;
   /**
    * Starts the servers, for the first time or after `kill` with the same folders and ports, and
    * waits for a leader. Throws, with what a server said last, where one does not stay up.

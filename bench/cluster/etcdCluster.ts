@@ -15,7 +15,7 @@ export async function etcdCluster(folder: string): Promise<Contender> {
 
 class EtcdCluster implements Contender {
   readonly name = 'etcd';
-  readonly generators = [1, 8, 64].map(grpcGenerator);
+  readonly generator = grpcGenerator;
   readonly #planned: EtcdServers;
   #servers: BenchProcess[] = [];
   #leaderPort = 0;

@@ -45,7 +45,6 @@ const operations: Readonly<Record<Kind, GrpcOperation>> = {
  */
 export function grpcGenerator(connections: number): Generator {
   return {
-    name: `gRPC over node:net, ${connections} connection${connections === 1 ? '' : 's'}`,
     open: (port, kind, outstanding) =>
       openGrpcLoad(operations[kind], port, connections, outstanding),
   };

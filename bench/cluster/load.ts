@@ -5,8 +5,6 @@ import type { Kind } from './workload.js';
 
 /** One way to put load on a contender. */
 export interface Generator {
-  /** What the table calls it. */
-  readonly name: string;
   /** Connects to a server; `outstanding` operations are to be on their way at any time. */
   open(port: number, kind: Kind, outstanding: number): Promise<Load>;
 }

@@ -6,18 +6,24 @@
 import { median } from '../percentile.js';
 import { machineSeconds, processorSeconds } from '../processorTime.js';
 import type { Contender } from './contender.js';
-import type { Generator } from './load.js';
 import type { Kind } from './workload.js';
 
 /** What is asked of a contender, and how much of it at a time. */
 export interface Workload {
   readonly kind: Kind;
+  /** TCP connections to the leader. */
+  readonly connections: number;
+  /** Requests in flight, divided evenly among the connections. */
   readonly outstanding: number;
 }
 
 /** As tables and messages call it. */
-export function nameOf({ kind, outstanding }: Workload): string {
-  return `${kind.toUpperCase()}, ${outstanding} outstanding`;
+export function nameOf({ kind, connections, outstanding }: Workload): string {
+  const shape =
+    connections === 1
+      ? `1 connection, ${outstanding} outstanding`
+      : `${connections} connections, ${outstanding / connections} outstanding on each`;
+  return `${kind.toUpperCase()}, ${shape}`;
 }
 
 /** How long to drive, in ms: before the measurement begins, and during it. */
@@ -43,11 +49,12 @@ export interface Measurement {
 /** Drives the leader. Rejects, saying of whom and what it speaks, when an operation is refused. */
 export async function measure(
   contender: Contender,
-  generator: Generator,
-  { kind, outstanding }: Workload,
+  workload: Workload,
   { warmUpMs, measureMs }: Durations,
 ): Promise<Measurement> {
-  const load = await generator.open(await contender.leaderPort(), kind, outstanding);
+  const { kind, connections, outstanding } = workload;
+  const port = await contender.leaderPort();
+  const load = await contender.generator(connections).open(port, kind, outstanding);
   try {
     await load.drive({ ms: warmUpMs });
     const machineBefore = machineSeconds();
@@ -66,7 +73,7 @@ export async function measure(
       generatorMicroseconds: (drive.cpuSeconds / drive.operations) * 1e6,
     };
   } catch (error) {
-    const where = `${contender.name}, ${nameOf({ kind, outstanding })}`;
+    const where = `${contender.name}, ${nameOf(workload)}`;
     throw new Error(`${where}: ${(error as Error).message}`, { cause: error });
   } finally {
     load.close();

@@ -21,7 +21,7 @@ const environment = { NODE_ENV: 'production' };
 
 class RaftchartCluster implements Contender {
   readonly name = 'raftchart';
-  readonly generators = [1, 8, 64].map((connections) => respGenerator(connections));
+  readonly generator = respGenerator;
   readonly #folder: string;
   readonly #redisPorts: readonly number[];
   readonly #raftPorts: readonly number[];

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Measurement } from './measurement.js';
 import { ratioOf, type Target } from './ratio.js';
 
-const target: Target = { kind: 'set', outstanding: 64, ratioMin: 2 };
+const target: Target = { kind: 'set', connections: 1, outstanding: 64, ratioMin: 2 };
 
 function measured(operationsPerSecond: number, operationsPerServerSecond: number): Measurement {
   return {
@@ -25,7 +25,7 @@ describe('a target', () => {
 
   it('is missed where either falls short, and the line says by how much', () => {
     const bySpeed = ratioOf(target, measured(1999, 3000), measured(1000, 1000));
-    expect(bySpeed.missed).toContain('SET, 64 outstanding');
+    expect(bySpeed.missed).toContain('SET, 1 connection, 64 outstanding');
     const byProcessor = ratioOf(target, measured(3000, 1500), measured(1000, 1000));
     expect(byProcessor.missed).toContain('1.50 times those per server-CPU-s');
   });

@@ -22,7 +22,6 @@ export interface RespOperation {
  */
 export function respGenerator(connections: number, keys?: readonly string[]): Generator {
   return {
-    name: `RESP over node:net, ${connections} connection${connections === 1 ? '' : 's'}`,
     open: (port, kind, outstanding) =>
       openRespLoad(operations[kind], { port, connections, outstanding, keys }),
   };

@@ -2,7 +2,6 @@
 
 import { figure, tableLines } from '../table.js';
 import type { Contender } from './contender.js';
-import type { Generator } from './load.js';
 import { type Measurement, measure, medianOf, nameOf, type Workload } from './measurement.js';
 
 const rounds = 5;
@@ -14,14 +13,13 @@ const durations = { warmUpMs: 1000, measureMs: 3000 };
  */
 export async function takeTurns(
   contenders: readonly Contender[],
-  generators: ReadonlyMap<Contender, Generator>,
   workload: Workload,
   print: (line: string) => void,
 ): Promise<Measurement[]> {
   const measured = contenders.map((): Measurement[] => []);
   for (let round = 0; round < rounds; round++) {
     for (const [i, contender] of contenders.entries()) {
-      measured[i]!.push(await measure(contender, generators.get(contender)!, workload, durations));
+      measured[i]!.push(await measure(contender, workload, durations));
     }
   }
   const rows = contenders.map((contender, i) => [contender.name, ...cells(measured[i]!)]);
@@ -49,6 +47,7 @@ const header = [
   'generator CPU',
   'other CPU',
   'per server-CPU-s',
+  'generator µs/op',
 ];
 
 function cells(measured: readonly Measurement[]): string[] {
@@ -64,6 +63,7 @@ function cells(measured: readonly Measurement[]): string[] {
     middle.generatorCores,
     middle.otherCores,
     middle.operationsPerServerSecond,
+    middle.generatorMicroseconds,
   ];
   return figures.map(figure);
 }
