@@ -3,91 +3,42 @@
  * Ctrl-C), no process that it started and no folder that it made stays behind. Only `kill -9` of
  * the bench itself is beyond this.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
-import {
-  closeSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  rmdirSync,
-  rmSync,
-} from 'node:fs';
+import { mkdirSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { compiledMainPath, ManagedProcess } from '../cli/managedProcess.js';
+import { nodeOptions } from '../services/kv/nodeOptions.js';
 
-const running = new Set<ChildProcess>();
+const running = new Set<ManagedProcess>();
 const folders = new Set<string>();
 let watching = false;
-/** How much of a log an error quotes. */
-const lastLinesMax = 8;
 
-/** A process that the bench started. */
-export class BenchProcess {
-  readonly #command: string;
-  readonly #logPath: string;
-  readonly #child: ChildProcess;
-  /** Resolves when it is gone, with its exit code; null after a signal. */
-  readonly ended: Promise<number | null>;
+/** Spawns a process that appends its output to `logPath` and is killed when the benchmark exits. */
+export function spawnLogged(
+  commandLine: readonly string[],
+  logPath: string,
+  env = process.env,
+): ManagedProcess {
+  watchForTheEnd();
+  // Detached, so that Ctrl-C reaches only the benchmark, which then kills its processes.
+  const child = new ManagedProcess(commandLine, { logPath, env, detached: true });
+  running.add(child);
+  void child.ended.then(() => running.delete(child));
+  return child;
+}
 
-  /**
-   * What it writes is appended to `logPath`; `environment` is added to that of the bench. Throws
-   * where the command cannot be started.
-   */
-  constructor(
-    command: string,
-    commandArguments: readonly string[],
-    logPath: string,
-    environment: Readonly<Record<string, string>> = {},
-  ) {
-    watchForTheEnd();
-    this.#command = command;
-    this.#logPath = logPath;
-    const log = openSync(logPath, 'a');
-    // In a process group of its own: Ctrl-C in the terminal is for the bench, which then ends its
-    // processes.
-    this.#child = spawn(command, commandArguments, {
-      stdio: ['ignore', log, log],
-      detached: true,
-      env: { ...process.env, ...environment },
-    });
-    closeSync(log);
-    this.#child.on('error', () => {});
-    if (this.#child.pid === undefined) throw new Error(`${command} could not be started`);
-    running.add(this.#child);
-    this.ended = new Promise((resolve) => {
-      this.#child.once('exit', (code) => {
-        running.delete(this.#child);
-        resolve(code);
-      });
-    });
-  }
+/** Spawns Node with the options and the environment that `raftchart start` gives its servers. */
+export function spawnNode(args: readonly string[], logPath: string): ManagedProcess {
+  const env = { ...process.env, NODE_ENV: 'production' };
+  return spawnLogged([process.execPath, ...nodeOptions, ...args], logPath, env);
+}
 
-  get pid(): number {
-    return this.#child.pid!;
-  }
-
-  /** Undefined while it runs, and after a signal. */
-  get exitCode(): number | undefined {
-    return this.#child.exitCode ?? undefined;
-  }
-
-  /** What it has written so far. */
-  log(): string {
-    return readFileSync(this.#logPath, 'utf8');
-  }
-
-  /** Throws, with the last lines that the process wrote, where it has ended by itself. */
-  assertRuns(): void {
-    if (this.#child.exitCode === null && this.#child.signalCode === null) return;
-    const lastLines = this.log().trimEnd().split('\n').slice(-lastLinesMax).join('\n');
-    throw new Error(`${this.#command} ended early:\n${lastLines}`);
-  }
-
-  /** Sends a signal; answers when the process is gone. */
-  async end(signal: 'SIGKILL' | 'SIGINT'): Promise<void> {
-    this.#child.kill(signal);
-    await this.ended;
-  }
+/** Spawns the `raftchart` command. */
+export function spawnRaftchart(
+  args: readonly string[],
+  logPath: string,
+  nodeArgs: readonly string[] = [],
+): ManagedProcess {
+  return spawnNode([...nodeArgs, compiledMainPath, ...args], logPath);
 }
 
 /** A new folder under `data/` of the working directory, removed when the bench ends. */
@@ -116,7 +67,7 @@ function watchForTheEnd(): void {
 
 /** Synchronous, as all that is done while a process exits. */
 function removeAll(): void {
-  for (const child of running) child.kill('SIGKILL');
+  for (const child of running) child.signal('SIGKILL');
   for (const folder of folders) {
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
     removeIfEmpty(dirname(folder));

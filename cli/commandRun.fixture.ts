@@ -1,65 +1,39 @@
 /**
  * What the tests of the command line build on: commands as processes, in folders of their own.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { eventually } from '../properties/support/eventually.js';
+import { patienceMs } from '../properties/support/eventually.js';
+import { ManagedProcess } from './managedProcess.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 /** What is compiled: tests of processes build it before they begin. */
 export const mainPath = path.join(root, 'dist', 'cli', 'main.js');
 
-/** A command that runs in a process group of its own, as a terminal would start it. */
-export class CommandRun {
-  stdout = '';
-  stderr = '';
-  readonly ended: Promise<number | NodeJS.Signals>;
-  readonly #child: ChildProcess;
+/** Returns this process's environment without the variables that the test runner sets. */
+export function userEnvironment(): NodeJS.ProcessEnv {
+  const { NODE_ENV: _, FORCE_COLOR: __, ...env } = process.env;
+  return env;
+}
 
+/** A command that runs in its own process group, as if started from a terminal. */
+export class CommandRun extends ManagedProcess {
   constructor(
     folder: string,
-    words: readonly string[],
+    args: readonly string[],
     program: readonly string[] = [process.execPath, mainPath],
-    more: NodeJS.ProcessEnv = {},
+    extraEnv: NodeJS.ProcessEnv = {},
   ) {
-    // Without the variables that test runners set.
-    const { NODE_ENV: _, FORCE_COLOR: __, ...rest } = process.env;
-    const [name, ...first] = program as [string, ...string[]];
-    const env = { ...rest, ...more };
-    const child = spawn(name, [...first, ...words], { cwd: folder, detached: true, env });
-    this.#child = child;
-    child.stdout.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
-    child.stderr.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
-    this.ended = new Promise((resolve) => {
-      child.once('close', (code, signal) => resolve(code ?? signal!));
-    });
+    const env = { ...userEnvironment(), ...extraEnv };
+    super([...program, ...args], { cwd: folder, detached: true, env, stdin: 'pipe' });
   }
 
-  /** To this process alone. */
-  signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
-  }
-
-  /** To this process and all that it started, as a terminal's Ctrl-C does. */
-  signalGroup(signal: NodeJS.Signals): void {
-    try {
-      process.kill(-this.#child.pid!, signal);
-    } catch {
-      // All of them have ended.
-    }
-  }
-
-  /** Waits until stdout holds a match, and answers it. */
+  /** Waits until stdout matches `pattern`, and returns the match. */
   printed(pattern: RegExp): Promise<RegExpExecArray> {
-    return eventually(() => {
-      const match = pattern.exec(this.stdout);
-      if (match !== null) return match;
-      throw new Error(`no ${pattern} in ${this.stdout}${this.stderr}`);
-    });
+    return this.waitForOutput(pattern, patienceMs);
   }
 }
 

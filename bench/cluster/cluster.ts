@@ -5,13 +5,11 @@
  */
 import { makeBenchFolder } from '../benchProcess.js';
 import { figure, tableLines } from '../table.js';
-import type { Contender } from './contender.js';
+import { type Contender, etcdContender, raftchartContender } from './contender.js';
 import { showKill, showSyncs } from './durability.js';
-import { etcdCluster } from './etcdCluster.js';
 import { etcdVersion } from './etcdServers.js';
 import { type IdleCost, idleCost } from './idleCost.js';
 import { nameOf } from './measurement.js';
-import { raftchartCluster } from './raftchartCluster.js';
 import { type Ratio, ratioOf, type Target } from './ratio.js';
 import { takeTurns } from './takeTurns.js';
 import { keyCount } from './workload.js';
@@ -47,8 +45,8 @@ export async function run(print: Print): Promise<boolean> {
   print(`etcd ${version}, node ${process.version}`);
   const folder = makeBenchFolder();
   const missed = await compare(
-    await raftchartCluster(folder),
-    await etcdCluster(folder),
+    await raftchartContender(folder),
+    await etcdContender(folder),
     folder,
     print,
   );
@@ -84,7 +82,7 @@ export async function compare(
     if (Math.max(...megabytes) < idleMegabytesMax) return missed;
     return [`missed: an idle server takes ${idleMegabytesMax} MB or more`, ...missed];
   } finally {
-    for (const contender of both) await contender.kill();
+    for (const contender of both) await contender.cluster.killAll();
   }
 }
 
@@ -93,7 +91,7 @@ export async function compare(
  * when idle.
  */
 async function prepare(contender: Contender, folder: string, print: Print): Promise<IdleCost> {
-  await contender.start();
+  await contender.cluster.startAll({ bootstrap: true });
   const idle = await idleCost(contender);
   print(
     `${contender.name}: idle servers use ${figure(idle.percent)} % of one processor ` +
@@ -101,7 +99,7 @@ async function prepare(contender: Contender, folder: string, print: Print): Prom
   );
   await showSyncs(contender, folder, print);
   await showKill(contender, print);
-  const load = await contender.generator(1).open(await contender.leaderPort(), 'set', 64);
+  const load = await contender.generator(1).open(await contender.cluster.leaderPort(), 'set', 64);
   try {
     await load.drive({ operations: keyCount });
   } finally {

@@ -1,33 +1,64 @@
-/**
- * What the bench needs of a system that it measures: three servers, and two ways of talking to
- * them.
- */
+/** The systems that the cluster benchmark compares, behind one interface. */
+import type { KillableServers } from '../kill/killableServers.js';
+import { KillCluster } from '../kill/killCluster.js';
+import { EtcdCluster, etcdCall } from './etcdServers.js';
+import { grpcGenerator } from './grpcLoad.js';
 import type { Generator } from './load.js';
+import { RespClient } from './respClient.js';
+import { respGenerator } from './respLoad.js';
 
-/** Three servers of one system, durable, on this machine. */
+/** A system under test: a cluster of three durable servers, and its clients. */
 export interface Contender {
   readonly name: string;
+  readonly cluster: KillableServers;
   /** Returns a load generator that speaks the system's protocol over this many connections. */
   generator(connections: number): Generator;
-  /**
-   * Starts the servers, for the first time or after `kill` with the same folders and ports, and
-   * waits for a leader. Throws, with what a server said last, where one does not stay up.
-   */
-  start(): Promise<void>;
-  /** `kill -9` of all servers at once; answers when they are gone. */
-  kill(): Promise<void>;
-  /** Process ids of the servers. */
-  pids(): readonly number[];
-  /** The port at which the leader of now serves clients; `set` and `get` go there from now on. */
-  leaderPort(): Promise<number>;
-  /** Answers when the write is acknowledged; rejects where that is not so, or not known. */
-  set(key: string, value: string): Promise<void>;
-  /** A linearizable read. */
-  get(key: string): Promise<string | undefined>;
+  connect(port: number): KeyValueClient;
 }
 
-export const serverCount = 3;
-/** How many servers must have a write before it may be acknowledged. */
-export const majority = 2;
-/** How long a cluster may take to elect, from its start. */
-export const electionMsMax = 20_000;
+/** A client for requests that are not timed, one at a time. */
+export interface KeyValueClient {
+  /** Resolves when the write is acknowledged. Rejects if it failed or its outcome is unknown. */
+  set(key: string, value: string): Promise<unknown>;
+  /** A linearizable read. */
+  get(key: string): Promise<string | undefined>;
+  close(): void;
+}
+
+/** The cluster is not started yet. Its data goes under `folder`. */
+export async function raftchartContender(folder: string): Promise<Contender> {
+  return {
+    name: 'raftchart',
+    cluster: await KillCluster.create(folder),
+    generator: respGenerator,
+    connect(port) {
+      const client = new RespClient(port);
+      return {
+        set: (key, value) => client.command('SET', key, value),
+        async get(key) {
+          const reply = await client.command('GET', key);
+          return reply.type === 'bulk' ? new TextDecoder().decode(reply.bytes) : undefined;
+        },
+        close: () => client.close(),
+      };
+    },
+  };
+}
+
+/** The cluster is not started yet. Its data goes under `folder`. */
+export async function etcdContender(folder: string): Promise<Contender> {
+  return {
+    name: 'etcd',
+    cluster: await EtcdCluster.create(folder),
+    generator: grpcGenerator,
+    connect: (port) => ({
+      set: (key, value) => etcdCall(port, 'kv/put', { key: btoa(key), value: btoa(value) }),
+      async get(key) {
+        const request = { key: btoa(key) };
+        const { kvs } = await etcdCall<{ kvs?: { value: string }[] }>(port, 'kv/range', request);
+        return kvs?.[0] && atob(kvs[0].value);
+      },
+      close() {},
+    }),
+  };
+}

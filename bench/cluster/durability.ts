@@ -5,13 +5,14 @@
  */
 
 import { diskFlushes, flushesBetween } from '../diskFlushes.js';
-import { type Contender, majority } from './contender.js';
+import type { Contender } from './contender.js';
 import { type Interval, syncedWrites, wallClockOffsetMs } from './interval.js';
 import { traceSyncs } from './syncTrace.js';
 import { value } from './workload.js';
 
 type Print = (line: string) => void;
 
+const majority = 2;
 /** Writes, one after another, whose syncs are counted. */
 const countedWrites = 200;
 /** How long the servers are written to before they are killed. */
@@ -24,7 +25,7 @@ const killedWritesMax = 10_000;
  * servers. Where strace cannot tell, the disk must have seen at least one flush a write.
  */
 export async function showSyncs(contender: Contender, folder: string, print: Print): Promise<void> {
-  const trace = await traceSyncs(contender.pids(), folder);
+  const trace = await traceSyncs(contender.cluster.pids, folder);
   const flushesBefore = diskFlushes();
   const writes = await writeInTurn(contender, countedWrites);
   const flushes = flushesBetween(flushesBefore, diskFlushes());
@@ -57,26 +58,31 @@ export async function showSyncs(contender: Contender, folder: string, print: Pri
  * restart.
  */
 export async function showKill(contender: Contender, print: Print): Promise<void> {
+  const { cluster } = contender;
+  const writer = contender.connect(await cluster.leaderPort());
   const acknowledged: string[] = [];
   let killed: Promise<void> | undefined;
   const timer = setTimeout(() => {
-    killed = contender.kill();
+    killed = cluster.killAll();
   }, untilKillMs);
   try {
     while (acknowledged.length < killedWritesMax) {
       const key = `kill:${acknowledged.length}`;
-      await contender.set(key, key);
+      await writer.set(key, key);
       acknowledged.push(key);
     }
   } catch (error) {
     if (killed === undefined) throw error;
   } finally {
     clearTimeout(timer);
+    writer.close();
   }
-  await (killed ?? contender.kill());
-  await contender.start();
+  await (killed ?? cluster.killAll());
+  await cluster.startAll();
+  const reader = contender.connect(await cluster.leaderPort());
   let found = 0;
-  for (const key of acknowledged) if ((await contender.get(key)) === key) found++;
+  for (const key of acknowledged) if ((await reader.get(key)) === key) found++;
+  reader.close();
   print(
     `${contender.name}: ${found} of ${acknowledged.length} acknowledged writes were there after ` +
       'a kill -9 of all three servers',
@@ -89,13 +95,15 @@ export async function showKill(contender: Contender, print: Print): Promise<void
 }
 
 async function writeInTurn(contender: Contender, count: number): Promise<Interval[]> {
+  const client = contender.connect(await contender.cluster.leaderPort());
   const offsetMs = wallClockOffsetMs();
   const writes: Interval[] = [];
   for (let number = 0; number < count; number++) {
     const beganMs = offsetMs + performance.now();
-    await contender.set(`sync:${number}`, value);
+    await client.set(`sync:${number}`, value);
     writes.push({ beganMs, endedMs: offsetMs + performance.now() });
   }
+  client.close();
   return writes;
 }
 

@@ -1,76 +1,113 @@
-/** The servers of an etcd cluster on this machine: how each is started, and asked something. */
+/** An etcd cluster of three processes on this machine, with etcd's default durability. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { BenchProcess } from '../benchProcess.js';
-import { freePorts } from '../freePorts.js';
-import { serverCount } from './contender.js';
+import type { ClusterStatus, ServerStatus } from '../../cli/cluster/clusterPolling.js';
+import { freePorts } from '../../cli/freePorts.js';
+import type { ManagedProcess } from '../../cli/managedProcess.js';
+import { spawnLogged } from '../benchProcess.js';
+import { idOf, KillableServers, type ServerNumber } from '../kill/killableServers.js';
 
-const callMsMax = 5000;
+const serverCount = 3;
+const callTimeoutMs = 5000;
 
-/** What the command `etcd` says of itself, or undefined where there is none. */
+export interface EtcdOptions {
+  /** A command with arguments that runs etcd, such as strace. */
+  readonly wrapperCommand?: readonly string[];
+  /** Additional arguments for etcd. */
+  readonly extraArgs?: readonly string[];
+}
+
+/** Returns the version of the `etcd` command, or undefined if it is not installed. */
 export function etcdVersion(): string | undefined {
-  const { stdout } = spawnSync('etcd', ['--version'], { encoding: 'utf8', timeout: callMsMax });
+  const { stdout } = spawnSync('etcd', ['--version'], { encoding: 'utf8', timeout: callTimeoutMs });
   return /etcd Version: (\S+)/.exec(stdout ?? '')?.[1];
 }
 
-export class EtcdServers {
-  /** Where they serve clients, by number. */
-  readonly clientPorts: readonly number[];
+export class EtcdCluster extends KillableServers {
   readonly #peerPorts: readonly number[];
   readonly #folder: string;
+  readonly #options: EtcdOptions;
 
-  /** Three servers on free ports, with data and logs under `folder`. */
-  static async plan(folder: string): Promise<EtcdServers> {
-    const ports = await freePorts(serverCount * 2);
-    return new EtcdServers(folder, ports.slice(0, serverCount), ports.slice(serverCount));
+  /** Reserves ports but starts nothing. Data and logs go under `folder`. */
+  static async create(folder: string, options: EtcdOptions = {}): Promise<EtcdCluster> {
+    return new EtcdCluster(folder, await freePorts(serverCount * 2), options);
   }
 
-  private constructor(
-    folder: string,
-    clientPorts: readonly number[],
-    peerPorts: readonly number[],
-  ) {
+  private constructor(folder: string, ports: readonly number[], options: EtcdOptions) {
+    super(ports.slice(0, serverCount));
+    this.#peerPorts = ports.slice(serverCount);
     this.#folder = folder;
-    this.clientPorts = clientPorts;
-    this.#peerPorts = peerPorts;
+    this.#options = options;
   }
 
-  /**
-   * Starts a server, for the first time or again. `more` goes to etcd; `through` is a command that
-   * runs it, with the arguments of that.
-   */
-  start(i: number, more: readonly string[] = [], through: readonly string[] = []): BenchProcess {
-    const [command, ...words] = [...through, 'etcd', ...this.#argumentsOf(i), ...more];
-    return new BenchProcess(command!, words, join(this.#folder, `etcd${i}.log`));
-  }
-
-  #argumentsOf(i: number): string[] {
-    const clientUrl = urlOf(this.clientPorts[i]!);
-    const peerUrl = urlOf(this.#peerPorts[i]!);
-    const cluster = this.#peerPorts.map((port, server) => `s${server}=${urlOf(port)}`);
-    return [
-      `--name=s${i}`,
-      `--data-dir=${join(this.#folder, `etcd${i}`)}`,
+  protected override spawn(server: ServerNumber): ManagedProcess {
+    const { wrapperCommand = [], extraArgs = [] } = this.#options;
+    const clientUrl = urlOf(this.clientPorts[server]!);
+    const peerUrl = urlOf(this.#peerPorts[server]!);
+    const peers = this.#peerPorts.map((port, i) => `${idOf(i)}=${urlOf(port)}`);
+    const dataPath = join(this.#folder, `etcd${server}`);
+    const args = [
+      `--name=${idOf(server)}`,
+      `--data-dir=${dataPath}`,
       `--listen-client-urls=${clientUrl}`,
       `--advertise-client-urls=${clientUrl}`,
       `--listen-peer-urls=${peerUrl}`,
       `--initial-advertise-peer-urls=${peerUrl}`,
-      `--initial-cluster=${cluster.join(',')}`,
+      `--initial-cluster=${peers.join(',')}`,
     ];
+    return spawnLogged([...wrapperCommand, 'etcd', ...args, ...extraArgs], `${dataPath}.log`);
   }
+
+  protected override async statuses(): Promise<ClusterStatus> {
+    const responses = await Promise.all(
+      this.clientPorts.map((port) =>
+        etcdCall<EtcdStatus>(port, 'maintenance/status', {}).catch(() => undefined),
+      ),
+    );
+    const memberIds = responses.map((response) => response?.header.member_id);
+    return responses.map((response, server) => response && toStatus(response, server, memberIds));
+  }
+}
+
+/** Calls etcd's JSON gateway, which is slow: use it only for requests that are not timed. */
+export async function etcdCall<T>(port: number, method: string, request: object): Promise<T> {
+  const response = await fetch(`${urlOf(port)}/v3/${method}`, {
+    method: 'POST',
+    body: JSON.stringify(request),
+    signal: AbortSignal.timeout(callTimeoutMs),
+  });
+  if (!response.ok) throw new Error(`etcd ${method}: ${await response.text()}`);
+  return (await response.json()) as T;
+}
+
+/** etcd's status response. Numbers are strings, and zeros are omitted. */
+interface EtcdStatus {
+  readonly header: { readonly member_id: string };
+  /** The member id of the leader. */
+  readonly leader?: string;
+  readonly raftTerm?: string;
+  /** The commit index. */
+  readonly raftIndex?: string;
+  readonly raftAppliedIndex?: string;
+}
+
+function toStatus(
+  { header, leader, raftTerm, raftIndex, raftAppliedIndex }: EtcdStatus,
+  server: ServerNumber,
+  memberIds: readonly (string | undefined)[],
+): ServerStatus {
+  const leaderIndex = leader === undefined ? -1 : memberIds.indexOf(leader);
+  return {
+    id: idOf(server),
+    role: leader === header.member_id ? 'leader' : 'follower',
+    term: Number(raftTerm ?? 0),
+    leaderId: leaderIndex < 0 ? null : idOf(leaderIndex),
+    commitIndex: Number(raftIndex ?? 0),
+    lastApplied: Number(raftAppliedIndex ?? 0),
+    lastIndex: Number(raftIndex ?? 0),
+  };
 }
 
 function urlOf(port: number): string {
   return `http://127.0.0.1:${port}`;
-}
-
-/** Asks through etcd's JSON gateway: slow, and good enough for what is not measured. */
-export async function etcdCall(port: number, method: string, request: object): Promise<unknown> {
-  const response = await fetch(`${urlOf(port)}/v3/${method}`, {
-    method: 'POST',
-    body: JSON.stringify(request),
-    signal: AbortSignal.timeout(callMsMax),
-  });
-  if (!response.ok) throw new Error(`etcd ${method}: ${await response.text()}`);
-  return response.json();
 }

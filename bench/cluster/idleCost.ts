@@ -1,7 +1,7 @@
 /** What servers cost that do nothing. */
 
+import { sleep } from '../../cli/polling.js';
 import { processorSeconds, residentBytes } from '../processorTime.js';
-import { pause } from '../until.js';
 import type { Contender } from './contender.js';
 
 const idleMs = 3000;
@@ -15,9 +15,9 @@ export interface IdleCost {
 
 /** Looks at the servers for a few seconds. */
 export async function idleCost(contender: Contender): Promise<IdleCost> {
-  const pids = contender.pids();
+  const { pids } = contender.cluster;
   const before = processorSeconds(pids);
-  await pause(idleMs);
+  await sleep(idleMs);
   const seconds = processorSeconds(pids) - before;
   return {
     percent: (seconds / (idleMs / 1000)) * 100,

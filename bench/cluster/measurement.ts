@@ -53,14 +53,14 @@ export async function measure(
   { warmUpMs, measureMs }: Durations,
 ): Promise<Measurement> {
   const { kind, connections, outstanding } = workload;
-  const port = await contender.leaderPort();
+  const port = await contender.cluster.leaderPort();
   const load = await contender.generator(connections).open(port, kind, outstanding);
   try {
     await load.drive({ ms: warmUpMs });
     const machineBefore = machineSeconds();
-    const serversBefore = processorSeconds(contender.pids());
+    const serversBefore = processorSeconds(contender.cluster.pids);
     const drive = await load.drive({ ms: measureMs });
-    const serverSeconds = processorSeconds(contender.pids()) - serversBefore;
+    const serverSeconds = processorSeconds(contender.cluster.pids) - serversBefore;
     const otherSeconds = machineSeconds() - machineBefore - serverSeconds - drive.cpuSeconds;
     return {
       operationsPerSecond: drive.operations / drive.seconds,

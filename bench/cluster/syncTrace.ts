@@ -4,8 +4,8 @@
  */
 import { constants, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BenchProcess } from '../benchProcess.js';
-import { until } from '../until.js';
+import type { ManagedProcess } from '../../cli/managedProcess.js';
+import { spawnLogged } from '../benchProcess.js';
 import type { Interval } from './interval.js';
 
 /** Traces that are being written, one a server. */
@@ -22,19 +22,16 @@ export async function traceSyncs(
   pids: readonly number[],
   folder: string,
 ): Promise<SyncTrace | undefined> {
-  const tracers: BenchProcess[] = [];
+  const tracers: ManagedProcess[] = [];
   const path = (pid: number) => join(folder, `syncs-${pid}.trace`);
-  const stop = () => Promise.all(tracers.map((tracer) => tracer.end('SIGINT')));
+  const stop = () => Promise.all(tracers.map((tracer) => tracer.kill('SIGINT')));
   try {
     for (const pid of pids) {
       const format = ['-f', '-ttt', '-T', '-s', '0', '-e', `trace=${calls}`];
       const words = [...format, '-o', path(pid), '-p', `${pid}`];
-      const tracer = new BenchProcess('strace', words, join(folder, `strace-${pid}.log`));
+      const tracer = spawnLogged(['strace', ...words], join(folder, `strace-${pid}.log`));
       tracers.push(tracer);
-      await until('strace attaches', attachMsMax, () => {
-        tracer.assertRuns();
-        return tracer.log().includes(' attached') || undefined;
-      });
+      await tracer.waitForOutput(/ attached/u, attachMsMax);
     }
   } catch {
     await stop();

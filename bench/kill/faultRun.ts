@@ -23,7 +23,7 @@ export async function faultRun(
   print: Print,
 ): Promise<readonly string[]> {
   mkdirSync(folder);
-  const cluster = await KillCluster.make(folder);
+  const cluster = await KillCluster.create(folder);
   const { history, gaps, readings } = await whileFounded(cluster, async () => {
     const append = (workers: Workers) => addAppenders(workers, cluster, options.seed);
     const played = await trial(cluster, append, options, print);

@@ -1,5 +1,5 @@
 /** The faults, each from its first signal until all servers run again. */
-import { pause } from '../until.js';
+import { sleep } from '../../cli/polling.js';
 import type { KillableServers, ServerNumber } from './killableServers.js';
 import type { Fault, Span } from './rounds.js';
 
@@ -32,7 +32,7 @@ export const faults: Readonly<Record<Fault, (site: FaultSite) => Promise<Span | 
     const followers = cluster.others(leader);
     await Promise.all(followers.map((server) => cluster.kill(server)));
     const fromMs = nowMs();
-    await pause(site.lastingMs);
+    await sleep(site.lastingMs);
     await cluster.kill(leader);
     const toMs = nowMs();
     for (const server of followers) cluster.start(server);
@@ -51,8 +51,8 @@ export const faults: Readonly<Record<Fault, (site: FaultSite) => Promise<Span | 
 };
 
 async function stopFor(site: FaultSite, server: ServerNumber): Promise<undefined> {
-  site.cluster.stop(server);
-  await pause(site.lastingMs);
+  site.cluster.suspend(server);
+  await sleep(site.lastingMs);
   site.cluster.resume(server);
 }
 
@@ -63,7 +63,7 @@ async function downFor(
 ): Promise<Span> {
   await Promise.all(servers.map((server) => cluster.kill(server)));
   const fromMs = nowMs();
-  await pause(ms);
+  await sleep(ms);
   const toMs = nowMs();
   for (const server of servers) cluster.start(server);
   return { fromMs, toMs };

@@ -1,7 +1,7 @@
 /** Has a command of `raftchart` change a cluster, as a user would, while servers are killed. */
 import { join } from 'node:path';
-import { pause } from '../until.js';
-import { serverProcess } from './killCluster.js';
+import { sleep } from '../../cli/polling.js';
+import { spawnRaftchart } from '../benchProcess.js';
 
 /** The same command is given again for so long, ms: then the change counts as one without end. */
 const changeMsMax = 60_000;
@@ -24,14 +24,14 @@ export async function giveUntilDone(
   const refusals: string[] = [];
   const deadlineMs = performance.now() + changeMsMax;
   while (performance.now() < deadlineMs) {
-    const command = serverProcess([...words, `--connect=${servers}`], join(folder, `${name}.log`));
-    const late = pause(deadlineMs - performance.now()).then(() => undefined);
+    const command = spawnRaftchart([...words, `--connect=${servers}`], join(folder, `${name}.log`));
+    const late = sleep(deadlineMs - performance.now()).then(() => undefined);
     const exitCode = await Promise.race([command.ended, late]);
-    const last = command.log().trimEnd().split('\n').at(-1)!;
+    const last = command.lastLines(1);
     if (exitCode === 0 || doneBefore?.test(last) === true) return refusals;
     refusals.push(last);
-    if (exitCode === undefined) await command.end('SIGKILL');
-    else await pause(againMs);
+    if (exitCode === undefined) await command.kill();
+    else await sleep(againMs);
   }
   const reasons = [...new Set(refusals)].join('; ');
   throw new Error(`"${words.join(' ')}" was not done in ${changeMsMax} ms: ${reasons}`);

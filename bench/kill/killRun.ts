@@ -1,5 +1,7 @@
 /** One run: load from the first round to the last, with a fault in each. */
-import { pause } from '../until.js';
+
+import type { ServerStatus } from '../../cli/cluster/clusterPolling.js';
+import { sleep } from '../../cli/polling.js';
 import type { Workers } from './appending/workers.js';
 import { faults } from './faults.js';
 import { type KillableServers, numberOf } from './killableServers.js';
@@ -10,7 +12,6 @@ import {
   type Round,
   type Span,
 } from './rounds.js';
-import type { ServerStatus } from './serverStatus.js';
 import { StallWatch } from './stallWatch.js';
 
 /** How many rounds there are, and how long they take. */
@@ -49,10 +50,10 @@ export async function killRun(site: KillSite, options: RunOptions): Promise<Roun
   };
   try {
     for (const planned of plannedRounds(options)) {
-      await pause(planned.quietMs);
+      await sleep(planned.quietMs);
       begun = await play(site, planned, options, finish);
     }
-    await pause(lastMs);
+    await sleep(lastMs);
     finish(site.nowMs());
   } finally {
     watch.stop();

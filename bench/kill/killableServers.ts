@@ -1,139 +1,145 @@
-/** The servers of a cluster, each a process of its own, that are there to be killed and stopped. */
-import process from 'node:process';
-import type { BenchProcess } from '../benchProcess.js';
-import { until } from '../until.js';
-import { areCaughtUp, endAlike, leaderAmong, type ServerStatus } from './serverStatus.js';
+/** Base class of the benchmarks' clusters: one process per server, with start, kill and suspend. */
+import {
+  ClusterPoller,
+  type ClusterStatus,
+  fetchStatus,
+  type ServerStatus,
+} from '../../cli/cluster/clusterPolling.js';
+import type { ManagedProcess } from '../../cli/managedProcess.js';
 
-/** How long the servers may take to elect and to catch up after a fault, ms. */
-const recoveryMsMax = 60_000;
+/** Timeout for electing a leader or catching up after a fault, in ms. */
+const recoveryTimeoutMs = 60_000;
+/** Under load, a server at most this many entries behind the leader counts as caught up. */
+const lagEntriesMax = 8;
 
-/** One of the servers, by its number from 0. */
+/** Identifies a server of a cluster; the first is 0. */
 export type ServerNumber = number;
 
-/** What the servers of any system have in common; each system says how it starts and asks them. */
+/** Subclasses define how a server is spawned. Every wait rejects if a member exits on its own. */
 export abstract class KillableServers {
-  /** Where they serve clients, by number. */
+  /** The port on which each server accepts clients, by server index. */
   readonly clientPorts: readonly number[];
-  /** Those that are to run, by number. */
-  readonly #processes = new Map<ServerNumber, BenchProcess>();
+  /** The servers that were started and not killed. */
+  readonly #processes = new Map<ServerNumber, ManagedProcess>();
+  readonly #poller = new ClusterPoller(() => {
+    for (const server of this.members) this.#processes.get(server)?.assertRunning();
+    return this.statuses();
+  }, recoveryTimeoutMs);
 
   constructor(clientPorts: readonly number[]) {
     this.clientPorts = clientPorts;
   }
 
-  protected abstract run(server: ServerNumber, isFounding: boolean): BenchProcess;
+  protected abstract spawn(server: ServerNumber, bootstrap: boolean): ManagedProcess;
 
-  /** What each says of itself, with ids from `s1` on; nothing of those that do not answer. */
-  protected abstract statuses(): Promise<readonly (ServerStatus | undefined)[]>;
+  /** Fetches the status of each member. The default works for raftchart. */
+  protected statuses(): Promise<ClusterStatus> {
+    return Promise.all(this.memberPorts.map(fetchStatus));
+  }
 
-  /** All processes that are to be there. */
+  /** The servers that should be running. */
   get running(): readonly ServerNumber[] {
     return [...this.#processes.keys()];
   }
 
-  /** Those that belong to the cluster. */
+  get pids(): readonly number[] {
+    return [...this.#processes.values()].map(({ pid }) => pid!);
+  }
+
+  /** The servers in the cluster's configuration. */
   get members(): readonly ServerNumber[] {
     return [...this.clientPorts.keys()];
   }
 
-  /** Where clients find them. */
+  /** The client ports of the members. */
   get memberPorts(): readonly number[] {
     return this.members.map((server) => this.clientPorts[server]!);
   }
 
-  /** Founds the cluster; answers when all follow one leader. */
-  async found(): Promise<void> {
-    for (const server of this.members) this.start(server, true);
-    await this.caughtUp();
-  }
-
-  /** All members but one. */
+  /** Returns all members except `server`. */
   others(server: ServerNumber): ServerNumber[] {
     return this.members.filter((other) => other !== server);
   }
 
+  /** Starts all members, and resolves when they follow one leader. */
+  async startAll({ bootstrap = false } = {}): Promise<void> {
+    for (const server of this.members) this.start(server, bootstrap);
+    await this.caughtUp();
+  }
+
   /** Starts a server that is not running. */
-  start(server: ServerNumber, isFounding = false): void {
-    this.#processes.set(server, this.run(server, isFounding));
+  start(server: ServerNumber, bootstrap = false): void {
+    this.#processes.set(server, this.spawn(server, bootstrap));
   }
 
-  /** `kill -9`; answers when the process is gone. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   async kill(server: ServerNumber): Promise<void> {
-    const running = this.#processes.get(server);
+    const child = this.#processes.get(server);
     this.#processes.delete(server);
-    await running?.end('SIGKILL');
+    await child?.kill();
   }
 
-  /** Kills a server, and starts it at once. */
+  async killAll(): Promise<void> {
+    await Promise.all([...this.#processes.keys()].map((server) => this.kill(server)));
+  }
+
+  /** Kills a server and starts it again at once. */
   async restart(server: ServerNumber): Promise<void> {
     await this.kill(server);
     this.start(server);
   }
 
-  /** What runs for a server, or has ended by itself. */
-  protected processOf(server: ServerNumber): BenchProcess | undefined {
-    return this.#processes.get(server);
-  }
-
-  /** Stops a server as it stands (SIGSTOP), as a machine does that hangs; `resume` ends that. */
-  stop(server: ServerNumber): void {
-    process.kill(this.#processes.get(server)!.pid, 'SIGSTOP');
+  /** Freezes a server with SIGSTOP, like a machine that hangs, until {@link resume}. */
+  suspend(server: ServerNumber): void {
+    this.#processes.get(server)!.signal('SIGSTOP');
   }
 
   resume(server: ServerNumber): void {
-    process.kill(this.#processes.get(server)!.pid, 'SIGCONT');
+    this.#processes.get(server)!.signal('SIGCONT');
   }
 
-  /** Answers who leads, as soon as most servers follow it. */
+  /** Returns a server's process, which may have exited on its own. */
+  protected processOf(server: ServerNumber): ManagedProcess | undefined {
+    return this.#processes.get(server);
+  }
+
+  /** Waits until a majority follows one leader, and returns its status. */
   leader(): Promise<ServerStatus> {
-    return this.#until('a leader', async () => leaderAmong(await this.statuses()));
+    return this.#poller.leader();
   }
 
-  /** Answers the leader when all follow it, and have applied what it had committed. */
+  /** Waits for a leader, and returns its client port. */
+  async leaderPort(): Promise<number> {
+    return this.clientPorts[numberOf((await this.leader()).id)]!;
+  }
+
+  /** Waits until all members have caught up with one leader, and returns its status. */
   caughtUp(): Promise<ServerStatus> {
-    return this.#until('all servers caught up', async () => {
-      const before = await this.statuses();
-      return areCaughtUp(before, await this.statuses()) ? leaderAmong(before) : undefined;
-    });
+    return this.#poller.caughtUp(lagEntriesMax);
   }
 
-  /** Answers the leader when all logs end alike; nothing may be sent meanwhile. */
-  endedAlike(): Promise<ServerStatus> {
-    return this.#until('all logs ending alike', async () => {
-      const statuses = await this.statuses();
-      return endAlike(statuses) ? leaderAmong(statuses) : undefined;
-    });
-  }
-
-  /** Ends all servers, at once. */
-  async end(): Promise<void> {
-    await Promise.all([...this.#processes.keys()].map((server) => this.kill(server)));
-  }
-
-  #until<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
-    return until(what, recoveryMsMax, () => {
-      for (const server of this.members) this.#processes.get(server)?.assertRuns();
-      return ask();
-    });
+  /** Waits until all logs are equally long and fully applied, and returns the leader's status. */
+  converged(): Promise<ServerStatus> {
+    return this.#poller.converged();
   }
 }
 
-/** Founds a cluster for `use`, and ends it whatever comes of that. */
+/** Bootstraps `cluster`, runs `use`, and kills all servers afterwards, even on failure. */
 export async function whileFounded<T>(cluster: KillableServers, use: () => Promise<T>): Promise<T> {
   try {
-    await cluster.found();
+    await cluster.startAll({ bootstrap: true });
     return await use();
   } finally {
-    await cluster.end();
+    await cluster.killAll();
   }
 }
 
-/** The number of the server with an id. */
+/** Maps `s1` to 0. */
 export function numberOf(id: string): ServerNumber {
   return Number(id.slice(1)) - 1;
 }
 
-/** The id of a server, by its number. */
+/** Maps 0 to `s1`. */
 export function idOf(server: ServerNumber): string {
   return `s${server + 1}`;
 }

@@ -1,6 +1,7 @@
 /** Kills one server after another while members change, or slots move. */
+
+import { sleep } from '../../cli/polling.js';
 import { draw } from '../../sim/chance.js';
-import { pause } from '../until.js';
 import type { ServerNumber } from './killableServers.js';
 import { killPurposes } from './killPurposes.js';
 
@@ -47,7 +48,7 @@ export class Killer {
   }
 
   async #isTime(): Promise<boolean> {
-    for (let ms = 0; ms < everyMs && !this.#isStopped; ms += lookMs) await pause(lookMs);
+    for (let ms = 0; ms < everyMs && !this.#isStopped; ms += lookMs) await sleep(lookMs);
     return !this.#isStopped;
   }
 }

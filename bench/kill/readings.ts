@@ -19,7 +19,7 @@ export async function takeReadings(
     const by = `s${server + 1} while ${leader} led`;
     readings.push({ by, values: await valuesAt(cluster.clientPorts[server]!, keys) });
   };
-  let { id: leader } = await cluster.endedAlike();
+  let { id: leader } = await cluster.converged();
   for (const server of cluster.members) await read(server, leader);
   const haveLed = new Set([leader]);
   for (let i = 0; i < changesMax && haveLed.size < cluster.members.length; i++) {

@@ -1,5 +1,5 @@
 /** One cluster under load through all its rounds, and what clients have seen of it. */
-import { until } from '../until.js';
+import { waitFor } from '../../cli/polling.js';
 import { Workers } from './appending/workers.js';
 import { countsPerBin } from './gaps.js';
 import { History } from './history.js';
@@ -47,7 +47,7 @@ export async function trial(
       print(roundLine(gaps, count!));
     }
   };
-  await until('an acknowledgement', firstMsMax, () => acknowledgedMs[0]);
+  await waitFor('an acknowledgement', firstMsMax, () => acknowledgedMs[0]);
   const rounds = await killRun({ cluster, workers, nowMs, onRound }, options);
   return { history, gaps: gapsOfRounds(rounds, acknowledgedMs) };
 }

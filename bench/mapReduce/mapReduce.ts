@@ -10,6 +10,7 @@ import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { compiledMainPath } from '../../cli/managedProcess.js';
 import { makeBenchFolder } from '../benchProcess.js';
 import { figure, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';
@@ -85,14 +86,15 @@ interface Job {
 }
 
 function mapReduce(text: string, { folder, app, workers }: Job): Row {
-  const main = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
   const name = basename(app, '.js');
   const out = join(folder, `${name}-${workers}`);
   const words = ['--app', app, '--reduce', '10', '--workers', `${workers}`, '--out', out];
   const title = `${name}, ${workers === 1 ? '1 worker' : `${workers} workers`}`;
   rmSync(out, { recursive: true, force: true });
   const begun = performance.now();
-  execFileSync(process.execPath, [main, 'mapreduce', 'run', ...words, text], { stdio: 'ignore' });
+  execFileSync(process.execPath, [compiledMainPath, 'mapreduce', 'run', ...words, text], {
+    stdio: 'ignore',
+  });
   const seconds = (performance.now() - begun) / 1_000;
   const lines = readdirSync(out).flatMap((name) =>
     readFileSync(join(out, name), 'utf8').split('\n').slice(0, -1),

@@ -10,7 +10,8 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { BenchProcess, makeBenchFolder } from '../benchProcess.js';
+import { compiledMainPath } from '../../cli/managedProcess.js';
+import { makeBenchFolder, spawnLogged } from '../benchProcess.js';
 import { figure, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';
 import { type MemoryPoint, type MemorySeries, plotMemory } from './plotMemory.js';
@@ -78,14 +79,16 @@ async function job(
   megabytes: number,
   folder: string,
 ): Promise<Measured> {
-  const main = fileURLToPath(new URL('../../cli/main.js', import.meta.url));
   const out = join(folder, 'out');
   const words = ['mapreduce', 'run', '--app', app, '--workers', '2', '--reduce', '2', '--out', out];
-  const child = new BenchProcess(process.execPath, [main, ...words, text], join(folder, 'log'));
-  const peaks = new ResidentPeaks(child.pid);
+  const child = spawnLogged(
+    [process.execPath, compiledMainPath, ...words, text],
+    join(folder, 'log'),
+  );
+  const peaks = new ResidentPeaks(child.pid!);
   const code = await child.ended;
   const { own, children } = peaks.stop();
-  if (code !== 0) throw new Error(`the job has ended with ${code}:\n${child.log()}`);
+  if (code !== 0) throw new Error(`the job has ended with ${code}:\n${child.output()}`);
   rmSync(out, { recursive: true });
   return { megabytes, worker: children / 1e6, run: own / 1e6 };
 }

@@ -1,11 +1,12 @@
 /** What the bench asks a process about its groups, and how it has slots moved. */
+
+import { waitFor } from '../../cli/polling.js';
 import type { ShardGroupReport, ShardsReport } from '../../services/kv/hosting/shardsReport.js';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import type { ShardConfiguration } from '../../services/shards/shardConfiguration.js';
 import { RespClient } from '../cluster/respClient.js';
 import { numberOf } from '../kill/killableServers.js';
 import type { KillCluster } from '../kill/killCluster.js';
-import { until } from '../until.js';
 import { keysIn } from './keysIn.js';
 
 const settledMsMax = 60_000;
@@ -16,7 +17,7 @@ const settledMsMax = 60_000;
  */
 export function settledGroups(cluster: KillCluster): Promise<readonly ShardGroupReport[]> {
   const { clientPorts, groups: count } = cluster;
-  return until('slots and leaders at rest', settledMsMax, async () => {
+  return waitFor('slots and leaders at rest', settledMsMax, async () => {
     const groups = await groupsAt(clientPorts[0]!);
     const leaders = new Set(groups.map(({ leaderId }) => leaderId));
     const isShared = leaders.size === Math.min(count, clientPorts.length);
@@ -68,7 +69,7 @@ export async function changePlan(
   const port = cluster.clientPorts[0]!;
   const { number } = await ask<ShardConfiguration>(port, 'PLAN', JSON.stringify(event));
   await nearlyThere?.();
-  return until('slots at rest', settledMsMax, async () => {
+  return waitFor('slots at rest', settledMsMax, async () => {
     const { plan, groups } = await reportAt(port);
     // The process may not have heard of the new plan yet.
     return plan >= number && groups.every(isSettled) ? groups : undefined;
@@ -80,7 +81,7 @@ async function served(port: number, key: string): Promise<void> {
   const client = new RespClient(port);
   try {
     await client.command('READONLY');
-    await until(`${key} at port ${port}`, settledMsMax, () =>
+    await waitFor(`${key} at port ${port}`, settledMsMax, () =>
       client.command('EXISTS', key).catch(() => undefined),
     );
   } finally {

@@ -2,8 +2,9 @@
  * Writes some keys again and again, and notes the longest time from one answer to the next. It
  * pauses before each write: these clients are there to notice, not to be a load.
  */
+
+import { sleep } from '../../cli/polling.js';
 import { RespClient } from '../cluster/respClient.js';
-import { pause } from '../until.js';
 
 const pauseMs = 10;
 
@@ -33,7 +34,7 @@ export class LongestWait {
     const client = new RespClient(port);
     let answeredMs = performance.now();
     while (!this.#isStopped) {
-      await pause(pauseMs);
+      await sleep(pauseMs);
       await client.command('SET', key, 'written');
       const nowMs = performance.now();
       this.#longestMs = Math.max(this.#longestMs, nowMs - answeredMs);

@@ -1,4 +1,6 @@
 /** What moving 100,000 keys costs while clients write: how fast, and what they notice. */
+
+import { sleep } from '../../cli/polling.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
 import type { Load } from '../cluster/load.js';
 import { respGenerator } from '../cluster/respLoad.js';
@@ -6,7 +8,6 @@ import { valueBytes } from '../cluster/workload.js';
 import type { KillCluster } from '../kill/killCluster.js';
 import { median } from '../percentile.js';
 import { figure, tableLines } from '../table.js';
-import { pause } from '../until.js';
 import { changePlan, leaderPort, preparedMove, settledGroups } from './groupsView.js';
 import { keysIn } from './keysIn.js';
 import { LongestWait } from './longestWait.js';
@@ -93,7 +94,7 @@ async function longestRefusal(
       const moved = move();
       await Promise.all([moved, load.drive({ ended: moved })]);
       // Whoever waits for the last slots has an answer then.
-      await pause(200);
+      await sleep(200);
       longestMs = Math.max(longestMs, waits.takeMs() - calmWaitMs);
     }
     return longestMs;

@@ -9,8 +9,8 @@ import { compareThroughput } from './throughput.js';
 /** Answers whether every target was met, after a line for each that was not. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   const [one, three] = await Promise.all([
-    KillCluster.make(makeBenchFolder()),
-    KillCluster.make(makeBenchFolder(), [], 3),
+    KillCluster.create(makeBenchFolder()),
+    KillCluster.create(makeBenchFolder(), [], 3),
   ]);
   const missed = await whileFounded(three, async () => {
     const slow = await whileFounded(one, () => compareThroughput(one, three, print));

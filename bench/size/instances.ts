@@ -7,10 +7,10 @@
 import { assign, setup } from 'xstate';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
 import { createCluster } from '../../actors/cluster.js';
+import { waitFor } from '../../cli/polling.js';
 import type { Instances } from '../../services/replicated/instances.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { figure, tableLines } from '../table.js';
-import { until } from '../until.js';
 import { collectedBytes } from './collectedBytes.js';
 import { LoopPauses } from './loopPauses.js';
 
@@ -81,7 +81,7 @@ async function measured(count: number) {
     const { msEach: fewMs } = await timed(few, (number) => send(number, 'push'));
     const rest = await timed(count - few, (number) => send(few + number, 'coin'));
     const { msEach: manyMs } = await timed(few, (number) => send((number * 97) % count, 'push'));
-    await until('all servers have the same state', 30_000, () =>
+    await waitFor('all servers have the same state', 30_000, () =>
       new Set(made.map((each) => each.digest())).size === 1 ? true : undefined,
     );
     const bytes = (collectedBytes() - before) / count / servers;

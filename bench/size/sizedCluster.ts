@@ -4,25 +4,25 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { snapshotBase } from '../../actors/store/wal/walSnapshotName.js';
+import { ClusterPoller } from '../../cli/cluster/clusterPolling.js';
+import { freePorts } from '../../cli/freePorts.js';
+import type { ManagedProcess } from '../../cli/managedProcess.js';
+import { waitFor } from '../../cli/polling.js';
 import type { Settings } from '../../machines/settings.js';
 import type { KvServerOptions } from '../../services/kv/kvServerOptions.js';
 import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
-import { nodeOptions } from '../../services/kv/nodeOptions.js';
-import { BenchProcess } from '../benchProcess.js';
+import { spawnNode } from '../benchProcess.js';
 import { RespClient } from '../cluster/respClient.js';
-import { freePorts } from '../freePorts.js';
-import { until } from '../until.js';
 import { firstTime, parseReports, type ServerReport } from './serverReports.js';
 
 const serverPath = fileURLToPath(new URL('sizedServer.js', import.meta.url));
-const environment = { NODE_ENV: 'production' };
 /** What comes to pass at all comes to pass within so long, ms. */
 const patienceMs = 120_000;
 
 export class SizedServer {
   readonly options: KvServerOptions;
   readonly #logPath: string;
-  #process: BenchProcess | undefined;
+  #process: ManagedProcess | undefined;
   #lives = 0;
   /** When it was started last, ms since 1970. */
   startedMs = 0;
@@ -43,20 +43,19 @@ export class SizedServer {
 
   start(): void {
     this.startedMs = performance.timeOrigin + performance.now();
-    const words = [...nodeOptions, serverPath, JSON.stringify(this.options)];
     const logPath = `${this.#logPath}${++this.#lives}`;
-    this.#process = new BenchProcess(process.execPath, words, logPath, environment);
+    this.#process = spawnNode([serverPath, JSON.stringify(this.options)], logPath);
   }
 
   /** What it has said since it was started. */
   reports(): ServerReport[] {
-    return parseReports(this.#process?.log() ?? '');
+    return parseReports(this.#process?.output() ?? '');
   }
 
   /** Answers once it says what is wanted. Throws where it ends before. */
   until<T>(what: string, ask: (reports: readonly ServerReport[]) => T | undefined): Promise<T> {
-    return until(`${what} at ${this.options.id}`, patienceMs, () => {
-      this.#process?.assertRuns();
+    return waitFor(`${what} at ${this.options.id}`, patienceMs, () => {
+      this.#process?.assertRunning();
       return ask(this.reports());
     });
   }
@@ -100,25 +99,26 @@ export class SizedServer {
 
   /** Stops it as it stands (SIGSTOP), or lets it go on (SIGCONT). */
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    process.kill(this.#process!.pid, signal);
+    this.#process!.signal(signal);
   }
 
   /** `kill -9`; answers when the process is gone. */
   async kill(): Promise<void> {
     const running = this.#process;
     this.#process = undefined;
-    await running?.end('SIGKILL');
+    await running?.kill();
   }
 }
 
 /** Whoever of them leads, once somebody does and has applied something in its term. */
-export function findLeader(servers: readonly SizedServer[]): Promise<SizedServer> {
-  return until('a leader', patienceMs, () =>
-    servers.find((server) => {
+export async function findLeader(servers: readonly SizedServer[]): Promise<SizedServer> {
+  const statuses = async () =>
+    servers.map((server) => {
       const status = server.reports().at(-1)?.status;
-      return status?.role === 'leader' && status.lastApplied === status.lastIndex;
-    }),
-  );
+      return status && { ...status, leaderId: status.leaderId ?? null };
+    });
+  const { id } = await new ClusterPoller(statuses, patienceMs).converged();
+  return servers.find(({ options }) => options.id === id)!;
 }
 
 /** `count` servers of one cluster on free ports, s1 and so on, with folders under `folder`. */

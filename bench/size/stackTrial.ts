@@ -1,8 +1,8 @@
 /** One trial of three servers at size: two that run, and one that joins them. */
 import { cpSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { sleep } from '../../cli/polling.js';
 import { figure, tableLines } from '../table.js';
-import { pause } from '../until.js';
 import {
   caughtUpMs,
   firstTime,
@@ -71,7 +71,7 @@ export class Trial {
 
   /** The third server joins while writes go on. Prints how; answers what is wrong with it. */
   async join(print: Print): Promise<string[]> {
-    const alone = await this.#writer.writeDuring(pause(aloneMs));
+    const alone = await this.#writer.writeDuring(sleep(aloneMs));
     let caughtUp = 0;
     const beganMs = epochMs();
     const meanwhile = await this.#writer.writeDuring(
@@ -92,7 +92,7 @@ export class Trial {
 
   /** All take a snapshot while writes go on. Prints how; answers what is wrong with it. */
   async snapshot(print: Print): Promise<string[]> {
-    const alone = await this.#writer.writeDuring(pause(aloneMs));
+    const alone = await this.#writer.writeDuring(sleep(aloneMs));
     const beganMs = epochMs();
     const takenMs: number[] = [];
     const meanwhile = await this.#writer.writeDuring(
@@ -130,7 +130,7 @@ export class Trial {
         joiner.start();
       } else {
         joiner.signal('SIGSTOP');
-        await pause(stopMs);
+        await sleep(stopMs);
         joiner.signal('SIGCONT');
       }
     }

@@ -3,8 +3,7 @@
  * servers on this machine and the same disk, and take turns.
  */
 import { makeBenchFolder } from '../benchProcess.js';
-import { etcdCluster } from '../cluster/etcdCluster.js';
-import { etcdVersion } from '../cluster/etcdServers.js';
+import { EtcdCluster, etcdVersion } from '../cluster/etcdServers.js';
 import { grpcGenerator } from '../cluster/grpcLoad.js';
 import type { Load } from '../cluster/load.js';
 import { respGenerator } from '../cluster/respLoad.js';
@@ -29,11 +28,11 @@ export async function run(print: Print): Promise<boolean> {
     print('skipped: there is no etcd to compare with (Debian: apt-get install etcd-server)');
     return true;
   }
-  const cluster = await KillCluster.make(makeBenchFolder(), [], 3);
-  const rival = await etcdCluster(makeBenchFolder());
+  const cluster = await KillCluster.create(makeBenchFolder(), [], 3);
+  const rival = await EtcdCluster.create(makeBenchFolder());
   return whileFounded(cluster, async () => {
     try {
-      await rival.start();
+      await rival.startAll();
       const groups = await settledGroups(cluster);
       const ports = {
         own: leaderPort(cluster, groups[0]!),
@@ -55,7 +54,7 @@ export async function run(print: Print): Promise<boolean> {
       for (const line of missed) print(line);
       return missed.length === 0;
     } finally {
-      await rival.kill();
+      await rival.killAll();
     }
   });
 }

@@ -2,7 +2,7 @@
  * Looks whether the ports of `start` are free before anything is founded or started. A port may
  * still be taken a moment later; then the server that misses it says so.
  */
-import { createServer } from 'node:net';
+import { probePort } from '../freePorts.js';
 import { raftPortOffset } from '../optionValues.js';
 import { Refusal } from '../refusal.js';
 import { type ClusterPlan, loopback } from './clusterPlan.js';
@@ -19,14 +19,9 @@ export async function assertPortsFree({ servers }: ClusterPlan, groups = 1): Pro
   }
 }
 
-function assertFree(port: number, whose: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      reject(new Refusal(explanation(port, whose, error), { cause: error }));
-    });
-    server.listen({ port, host: loopback }, () => server.close(() => resolve()));
-  });
+async function assertFree(port: number, whose: string): Promise<void> {
+  const error = await probePort(port);
+  if (error !== undefined) throw new Refusal(explanation(port, whose, error), { cause: error });
 }
 
 function explanation(

@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
 import { type CommandRun, Workplace } from '../commandRun.fixture.js';
+import { freePorts } from '../freePorts.js';
 import { asked } from './printed.fixture.js';
 
 let place: Workplace;

@@ -1,9 +1,9 @@
 /** Servers of one cluster as processes of `serve`, for tests of what is done to them. */
 import { Redis } from 'ioredis';
-import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
-import { eventually } from '../../properties/support/eventually.js';
+import { patienceMs } from '../../properties/support/eventually.js';
 import { type CommandRun, type Workplace } from '../commandRun.fixture.js';
-import { reportOf } from './serverAnswer.js';
+import { freePorts } from '../freePorts.js';
+import { ClusterPoller, fetchStatus } from './clusterPolling.js';
 
 /** One server: `run` is undefined until it is started. */
 export interface ServedServer {
@@ -58,15 +58,10 @@ export class ServedCluster {
   }
 
   /** The server that leads, once one does. */
-  leader(): Promise<ServedServer> {
-    return eventually(async () => {
-      for (const server of this.servers) {
-        const address = { host: '127.0.0.1', port: server.redisPort };
-        const report = await reportOf(address, undefined).catch(() => undefined);
-        if (report?.role === 'leader') return server;
-      }
-      throw new Error('nobody leads');
-    });
+  async leader(): Promise<ServedServer> {
+    const statuses = () => Promise.all(this.servers.map(({ redisPort }) => fetchStatus(redisPort)));
+    const { id } = await new ClusterPoller(statuses, patienceMs).leader();
+    return this.servers.find((server) => server.id === id)!;
   }
 
   /** A client that sends nothing twice, and does not connect again. */

@@ -1,18 +1,15 @@
 /** One server of `start`: a process of its own, which is told to stop and says how it is doing. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import type { Status } from '../../actors/observing/status.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 import { nodeOptions } from '../../services/kv/nodeOptions.js';
+import { compiledMainPath, ManagedProcess } from '../managedProcess.js';
 import { type ClusterPlan, loopback, type PlannedServer, raftAddresses } from './clusterPlan.js';
 import type { Order, Report, Statuses } from './report.js';
 
 /** A server that has not stopped so long after it was told to is killed, ms. */
 export const stopMsMax = 5_000;
 
-/** Beside this file, when both are compiled. */
-const commandPath = fileURLToPath(new URL('../main.js', import.meta.url));
 /** So much of what a server last wrote to its stderr is kept, in characters. */
 const stderrMax = 8_192;
 /** So long a server waits for its clients when it stops, ms: less than {@link stopMsMax}. */
@@ -53,10 +50,9 @@ export class ServerProcess {
   reason = '';
   /** The lines before that. */
   complaints: readonly string[] = [];
-  readonly #child: ChildProcess;
+  readonly #process: ManagedProcess;
   readonly #ended: Promise<void>;
   readonly #watcher: Watcher;
-  #stderr = '';
 
   /** Starts it. */
   constructor(
@@ -69,8 +65,9 @@ export class ServerProcess {
     this.#watcher = watcher;
     const words = [...commandLine(plan, planned), `--maxmemory=${maxmemory}`];
     if (redisCluster) words.push('--redis-cluster');
-    const child = spawn(process.execPath, [...nodeOptions, ...words], {
-      stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+    this.#process = new ManagedProcess([process.execPath, ...nodeOptions, ...words], {
+      ipc: true,
+      outputCharsMax: stderrMax,
       env: {
         ...process.env,
         NODE_ENV: 'production',
@@ -78,20 +75,12 @@ export class ServerProcess {
         ...(password === undefined ? {} : { RAFTCHART_PASSWORD: password }),
       },
     });
-    this.#child = child;
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      this.#stderr = (this.#stderr + text).slice(-stderrMax);
-    });
-    child.on('message', (report: Report) => this.#heard(report));
-    this.#ended = new Promise((resolve) => {
-      child.once('error', (error) => resolve(this.#down(error.message)));
-      // Not at 'exit': its last words may still be on their way.
-      child.once('close', (code, signal) => resolve(this.#down(this.#whyEnded(code, signal))));
-    });
+    this.#process.child.on('message', (report: Report) => this.#heard(report));
+    this.#ended = this.#process.ended.then((status) => this.#down(this.#whyEnded(status)));
   }
 
   get pid(): number | undefined {
-    return this.#child.pid;
+    return this.#process.pid;
   }
 
   /** Answers when it is down: whether by itself, or because it had to be killed. */
@@ -99,12 +88,12 @@ export class ServerProcess {
     this.state = 'stopping';
     this.#watcher.changed(this);
     const order: Order = { type: 'stop' };
-    if (this.#child.connected) this.#child.send(order, () => {});
-    else this.#child.kill('SIGTERM');
+    if (this.#process.child.connected) this.#process.child.send(order, () => {});
+    else this.#process.signal('SIGTERM');
     let isKilled = false;
     const timer = setTimeout(() => {
       isKilled = true;
-      this.#child.kill('SIGKILL');
+      this.#process.signal('SIGKILL');
     }, stopMsMax);
     await this.#ended;
     clearTimeout(timer);
@@ -136,12 +125,15 @@ export class ServerProcess {
     this.#watcher.changed(this);
   }
 
-  #whyEnded(code: number | null, signal: NodeJS.Signals | null): string {
-    const lines = this.#stderr.split('\n').filter((line) => line.trim() !== '');
-    const lastLine = signal === null ? lines.pop()?.replace(/^raftchart: /u, '') : undefined;
+  #whyEnded(status: number | NodeJS.Signals): string {
+    const { spawnError, stderr } = this.#process;
+    if (spawnError !== undefined) return spawnError.message;
+    const lines = stderr.split('\n').filter((line) => line.trim() !== '');
+    const isSignal = typeof status === 'string';
+    const lastLine = isSignal ? undefined : lines.pop()?.replace(/^raftchart: /u, '');
     this.complaints = lines;
-    if (signal !== null) return `ended by ${signal}`;
-    return lastLine ?? (code === 0 ? 'told to stop' : `ended with exit code ${code}`);
+    if (isSignal) return `ended by ${status}`;
+    return lastLine ?? (status === 0 ? 'stopped on request' : `ended with exit code ${status}`);
   }
 }
 
@@ -150,7 +142,7 @@ function commandLine(plan: ClusterPlan, { id, folder, redisPort }: PlannedServer
     ([name, address]) => `${name}=${address}`,
   );
   return [
-    commandPath,
+    compiledMainPath,
     'serve',
     `--id=${id}`,
     `--cluster=${plan.cluster}`,

@@ -2,8 +2,8 @@
 import type { Address } from '../../actors/transport/address.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { addressText } from '../optionValues.js';
+import { poll } from '../polling.js';
 import { Refusal } from '../refusal.js';
-import { eventually } from '../terminal/eventually.js';
 import { askRedis, assertNoError } from './askRedis.js';
 import { reportOf, type ServersOptions } from './serverAnswer.js';
 
@@ -39,7 +39,7 @@ async function taken(
   const order = ['RAFTCHART', 'SNAPSHOT', ...(group === undefined ? [] : [group])];
   const [reply] = await askRedis(address, [order], password);
   assertNoError(address, reply!);
-  const after = await eventually(snapshotMsMax, pollMs, async () => {
+  const after = await poll(snapshotMsMax, pollMs, async () => {
     const report = await reportNow();
     if (report.snapshotError !== null) {
       throw new Refusal(`${id} could not take a snapshot: ${report.snapshotError}`);

@@ -1,7 +1,7 @@
 /** `raftchart status`: what servers say of themselves, once or again and again. */
 import process from 'node:process';
+import { repeatUntilAborted } from '../polling.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
-import { repeatedly } from '../terminal/repeatedly.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { answersOf, refusalAmong, type ServerAnswer, type ServersOptions } from './serverAnswer.js';
 import { statusDocument, statusTable } from './statusTable.js';
@@ -35,14 +35,18 @@ async function watch(options: StatusOptions): Promise<void> {
   const stop = new StopSignals();
   const unread = new AbortController();
   stdout.once('error', () => unread.abort());
-  await repeatedly(watchMs, AbortSignal.any([stop.signal, unread.signal]), async (round) => {
-    const answers = await answersOf(options, watchMs);
-    const lines = linesOf(options, answers);
-    if (place !== undefined) return place.draw(lines.map((line) => line.slice(0, place.width)));
-    // Whoever reads lines wants the header once.
-    const isHeaded = round > 0 && options.json !== true;
-    for (const line of lines.slice(isHeaded ? 1 : 0)) console.log(line);
-  });
+  await repeatUntilAborted(
+    watchMs,
+    AbortSignal.any([stop.signal, unread.signal]),
+    async (round) => {
+      const answers = await answersOf(options, watchMs);
+      const lines = linesOf(options, answers);
+      if (place !== undefined) return place.draw(lines.map((line) => line.slice(0, place.width)));
+      // Whoever reads lines wants the header once.
+      const isHeaded = round > 0 && options.json !== true;
+      for (const line of lines.slice(isHeaded ? 1 : 0)) console.log(line);
+    },
+  );
   stop.forget();
 }
 

@@ -1,8 +1,8 @@
 /** `raftchart transfer`: asks the leader to hand over, and waits until another server leads. */
 import type { ServerId } from '../../machines/entry.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
+import { poll } from '../polling.js';
 import { Refusal } from '../refusal.js';
-import { eventually } from '../terminal/eventually.js';
 import { askRedis, assertNoError } from './askRedis.js';
 import {
   answersOf,
@@ -56,7 +56,7 @@ async function answersIn(options: TransferOptions): Promise<readonly ServerAnswe
 }
 
 async function successorOf(leader: KvReport, options: TransferOptions): Promise<KvReport> {
-  const next = await eventually(transferMsMax, pollMs, async () => {
+  const next = await poll(transferMsMax, pollMs, async () => {
     const answers = await answersIn(options);
     const now = leaderAmong(answers);
     if (now !== undefined && now.term > leader.term) return now;

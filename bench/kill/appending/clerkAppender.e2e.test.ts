@@ -1,6 +1,6 @@
 /** The Clerk's way to a cluster that is not there. What it does with one is what a run shows. */
 import { expect, it } from 'vitest';
-import { freePorts } from '../../../actors/transport/nodeFreePorts.fixture.js';
+import { freePorts } from '../../../cli/freePorts.js';
 import { ClerkAppender } from './clerkAppender.js';
 
 it('says not done of what certainly never left', async () => {

@@ -1,7 +1,7 @@
 /** The standard client against servers that answer, refuse, hang up, or say nothing at all. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { freePorts } from '../../../actors/transport/nodeFreePorts.fixture.js';
+import { freePorts } from '../../../cli/freePorts.js';
 import { RedisAppender } from './redisAppender.js';
 
 type Behaviour = 'answers' | 'refuses' | 'hangs up' | 'is silent after connecting' | 'is silent';

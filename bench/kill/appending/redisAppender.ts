@@ -1,6 +1,6 @@
 /** Appends through a standard client of the Redis protocol, with its automatic resending off. */
 import { Redis, type RedisOptions, ReplyError } from 'ioredis';
-import { pause } from '../../until.js';
+import { sleep } from '../../../cli/polling.js';
 import type { Outcome } from './appender.js';
 import {
   type Connection,
@@ -36,7 +36,7 @@ export async function connectRedis(port: number, answerMsMax: number): Promise<R
   );
   // A stopped process still accepts connections, and then neither answers nor hangs up: the client
   // would wait for that even after `disconnect`.
-  if (await Promise.race([isReady, pause(connectMsMax).then(() => false)])) return client;
+  if (await Promise.race([isReady, sleep(connectMsMax).then(() => false)])) return client;
   client.disconnect();
   return undefined;
 }

@@ -2,7 +2,7 @@
  * Appends through a client that sends nothing twice: after any error the connection is given up,
  * and the next one goes to whichever server answers.
  */
-import { pause } from '../../until.js';
+import { sleep } from '../../../cli/polling.js';
 import type { Appender, Outcome } from './appender.js';
 
 /** A server that has not taken a connection and answered on it by then is not waited for, ms. */
@@ -46,7 +46,7 @@ export class RovingAppender implements Appender {
     while (!this.#isClosed && this.#connection === undefined) {
       const ports = this.#options.ports();
       this.#connection = await this.#connect(ports[choose(ports.length)]!, answerMsMax);
-      if (this.#connection === undefined) await pause(retryMs);
+      if (this.#connection === undefined) await sleep(retryMs);
     }
     if (this.#isClosed) this.#leave();
     return !this.#isClosed;

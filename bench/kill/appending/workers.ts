@@ -1,6 +1,7 @@
 /** The workers: each appends its tags one after another, and notes what became of them. */
+
+import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/chance.js';
-import { pause } from '../../until.js';
 import type { History } from '../history.js';
 import { killPurposes } from '../killPurposes.js';
 import type { Appender } from './appender.js';
@@ -50,7 +51,7 @@ export class Workers {
   async stop(): Promise<void> {
     this.#isStopped = true;
     const ended = Promise.all(this.#working);
-    await Promise.race([ended, pause(patienceMs)]);
+    await Promise.race([ended, sleep(patienceMs)]);
     for (const appender of this.#appenders.values()) appender.close();
     await ended;
   }
@@ -61,7 +62,7 @@ export class Workers {
       const drawn = draw(seed, killPurposes.key, number, count);
       const sent = history.send(name, keys[drawn % keyCount]!);
       history.settle(sent, await appender.append(sent.key, sent.tag));
-      if (pauseMs > 0) await pause(pauseMs);
+      if (pauseMs > 0) await sleep(pauseMs);
     }
   }
 }

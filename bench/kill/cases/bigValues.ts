@@ -2,7 +2,7 @@
  * Values of some megabytes that are written through a follower, and clients there that ask for them
  * and read nothing of the answers.
  */
-import { pause } from '../../until.js';
+import { sleep } from '../../../cli/polling.js';
 import { numberOf } from '../killableServers.js';
 import type { Beside, BesideSite } from './killCase.js';
 
@@ -39,13 +39,13 @@ export async function bigValues(site: BesideSite): Promise<Beside> {
       await followerPort(site)
         .then(act)
         .catch(() => {});
-      await pause(pauseMs);
+      await sleep(pauseMs);
     }
   };
   const ignore = async (port: number): Promise<void> => {
     const asked = Array.from({ length: ignoredCount }, (_, i) => keys[i % keys.length]!);
     const reader = await site.client.ignoreAnswers(port, asked);
-    for (let ms = 0; ms < ignoringMs && !isStopped; ms += pauseMs) await pause(pauseMs);
+    for (let ms = 0; ms < ignoringMs && !isStopped; ms += pauseMs) await sleep(pauseMs);
     reader.close();
   };
   const working = [

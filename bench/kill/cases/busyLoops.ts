@@ -2,18 +2,18 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { BenchProcess } from '../../benchProcess.js';
+import { spawnLogged } from '../../benchProcess.js';
 import type { Beside, BesideSite } from './killCase.js';
 
 /** One for each processor. */
 export async function busyLoops({ folder }: BesideSite): Promise<Beside> {
   const loops = Array.from({ length: availableParallelism() }, (_, i) => {
     const words = ['--eval', 'for (;;);'];
-    return new BenchProcess(process.execPath, words, join(folder, `loop${i}.log`));
+    return spawnLogged([process.execPath, ...words], join(folder, `loop${i}.log`));
   });
   return {
     keys: [],
-    stop: async () => void (await Promise.all(loops.map((loop) => loop.end('SIGKILL')))),
+    stop: async () => void (await Promise.all(loops.map((loop) => loop.kill()))),
     verify: () => [],
   };
 }

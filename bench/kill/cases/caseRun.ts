@@ -1,6 +1,6 @@
 /** Plays a case: kills of the leader of raftchart, and then of etcd, under the same difficulty. */
 import { mkdirSync } from 'node:fs';
-import { etcdVersion } from '../../cluster/etcdServers.js';
+import { EtcdCluster, etcdVersion } from '../../cluster/etcdServers.js';
 import { addAppenders, addEtcdAppenders } from '../appending/addAppenders.js';
 import { keys, type Workers } from '../appending/workers.js';
 import { whileFounded } from '../killableServers.js';
@@ -8,7 +8,6 @@ import { KillCluster } from '../killCluster.js';
 import { takeReadings } from '../readings.js';
 import { type Print, type Trial, type TrialOptions, trial } from '../trial.js';
 import { type Reading, verifyReadings } from '../verifyReadings.js';
-import { EtcdKillCluster } from './etcdKillCluster.js';
 import { interruptionLines, interruptionsOf, verifyInterruptions } from './interruptions.js';
 import type { Beside, BesideSite, EtcdShare, KillCase } from './killCase.js';
 import { etcdClient, redisClient } from './systemClients.js';
@@ -49,7 +48,7 @@ async function ownTrial(
   print: Print,
 ): Promise<OwnTrial> {
   const preloading = preload === undefined ? [] : [`--import=${preload.href}`];
-  const cluster = await KillCluster.make(folder, preloading);
+  const cluster = await KillCluster.create(folder, preloading);
   return whileFounded(cluster, async () => {
     const going = await beside?.({ cluster, client: redisClient, folder });
     const append = (workers: Workers) => addAppenders(workers, cluster, options.seed);
@@ -89,7 +88,7 @@ async function etcdTrial(
   if (etcdVersion() === undefined) {
     throw new Error('etcd is not installed (Debian: apt-get install etcd-server)');
   }
-  const cluster = await EtcdKillCluster.make(folder, share);
+  const cluster = await EtcdCluster.create(folder, share);
   return whileFounded(cluster, async () => {
     const site: BesideSite = { cluster, client: etcdClient, folder };
     const going = share.without === undefined ? await beside?.(site) : undefined;

@@ -1,4 +1,5 @@
 /** What makes the death of a leader harder, for raftchart and for what it is compared with. */
+import type { EtcdOptions } from '../../cluster/etcdServers.js';
 import type { KillableServers } from '../killableServers.js';
 
 export interface KillCase {
@@ -13,11 +14,7 @@ export interface KillCase {
 }
 
 /** How etcd is run. */
-export interface EtcdShare {
-  /** A command that runs it, with its arguments. */
-  readonly through?: readonly string[];
-  /** Arguments of its own. */
-  readonly more?: readonly string[];
+export interface EtcdShare extends EtcdOptions {
   /** Why it runs without any of the difficulty, if it does. */
   readonly without?: string;
   /** Whether a comparison would then say nothing. */

@@ -14,14 +14,14 @@ export const killCases = {
   'big-values': {
     what: 'values of 4 MiB go through a follower, where other clients read no answers',
     beside: bigValues,
-    etcd: () => ({ more: [`--max-request-bytes=${etcdRequestBytesMax}`] }),
+    etcd: () => ({ extraArgs: [`--max-request-bytes=${etcdRequestBytesMax}`] }),
   },
   'slow-syncs': {
     what: `each sync takes ${syncMs} ms longer`,
     preload: new URL(`slowSyncs.js?ms=${syncMs}`, import.meta.url),
     etcd: () =>
       canTrace()
-        ? { through: slowSyncsByStrace }
+        ? { wrapperCommand: slowSyncsByStrace }
         : { without: 'strace is not installed, or may not trace', isUnfair: true },
   },
   'clock-jumps': {

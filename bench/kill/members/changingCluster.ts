@@ -1,11 +1,11 @@
 /** A cluster whose members change: each server is a process, started as a user would start it. */
 import { join } from 'node:path';
-import type { BenchProcess } from '../../benchProcess.js';
-import { freePorts } from '../../freePorts.js';
-import { until } from '../../until.js';
+import { fetchStatus } from '../../../cli/cluster/clusterPolling.js';
+import { freePorts } from '../../../cli/freePorts.js';
+import type { ManagedProcess } from '../../../cli/managedProcess.js';
+import { waitFor } from '../../../cli/polling.js';
+import { spawnRaftchart } from '../../benchProcess.js';
 import { idOf, KillableServers, type ServerNumber } from '../killableServers.js';
-import { serverProcess, statusAt } from '../killCluster.js';
-import type { ServerStatus } from '../serverStatus.js';
 import { foundersCount } from './memberSteps.js';
 
 /** A server that is started listens by then, and one that was removed has ended, ms. */
@@ -26,7 +26,7 @@ export class ChangingCluster extends KillableServers {
   #restart = Promise.resolve();
 
   /** Servers that are not started yet, on free ports, with data and logs under `folder`. */
-  static async make(folder: string): Promise<ChangingCluster> {
+  static async create(folder: string): Promise<ChangingCluster> {
     const ports = await freePorts(foundersCount * 2);
     return new ChangingCluster(folder, ports.slice(foundersCount), ports.slice(0, foundersCount));
   }
@@ -54,9 +54,9 @@ export class ChangingCluster extends KillableServers {
     return `127.0.0.1:${this.#raftPorts[server]}`;
   }
 
-  override start(server: ServerNumber, isFounding = false): void {
+  override start(server: ServerNumber, bootstrap = false): void {
     this.#running.add(server);
-    super.start(server, isFounding);
+    super.start(server, bootstrap);
   }
 
   override async restart(server: ServerNumber): Promise<void> {
@@ -93,17 +93,17 @@ export class ChangingCluster extends KillableServers {
     await this.#restart;
     this.#running.delete(server);
     const process = this.processOf(server)!;
-    const exitCode = await until(
+    const exitCode = await waitFor(
       `the end of ${idOf(server)}, which was removed`,
       lifeMsMax,
-      () => process.exitCode,
+      () => process.exitStatus,
     );
-    const [last = ''] = process.log().trimEnd().split('\n').slice(-1);
+    const last = process.lastLines(1);
     if (exitCode === 0 && last.includes('was removed from its cluster')) return;
     throw new Error(`${idOf(server)} was removed, and ended with ${exitCode}: ${last}`);
   }
 
-  protected override run(server: ServerNumber, isFounding: boolean): BenchProcess {
+  protected override spawn(server: ServerNumber, bootstrap: boolean): ManagedProcess {
     const id = idOf(server);
     const words = [
       'serve',
@@ -112,20 +112,16 @@ export class ChangingCluster extends KillableServers {
       `--redis=127.0.0.1:${this.#clientPorts[server]}`,
       `--data=${join(this.#folder, id)}`,
       ...this.#words[server]!,
-      ...(isFounding ? ['--found'] : []),
+      ...(bootstrap ? ['--found'] : []),
     ];
-    return serverProcess(words, join(this.#folder, `${id}.log`));
-  }
-
-  protected override statuses(): Promise<(ServerStatus | undefined)[]> {
-    return Promise.all(this.memberPorts.map(statusAt));
+    return spawnRaftchart(words, join(this.#folder, `${id}.log`));
   }
 
   /** Whoever finds nobody to join ends, and is started again: servers are killed meanwhile. */
   async #listens(server: ServerNumber): Promise<void> {
-    await until(`${idOf(server)} listening`, lifeMsMax, () => {
-      if (this.processOf(server)?.exitCode !== undefined) this.start(server);
-      return statusAt(this.#clientPorts[server]!);
+    await waitFor(`${idOf(server)} listening`, lifeMsMax, () => {
+      if (this.processOf(server)?.isRunning === false) this.start(server);
+      return fetchStatus(this.#clientPorts[server]!);
     });
   }
 }

@@ -1,6 +1,6 @@
 /** Changes members again and again under load: first in peace, then while servers are killed. */
 import { mkdirSync } from 'node:fs';
-import { pause, until } from '../../until.js';
+import { sleep, waitFor } from '../../../cli/polling.js';
 import { addAppenders } from '../appending/addAppenders.js';
 import { keys, Workers } from '../appending/workers.js';
 import { gapMs, longestGap } from '../gaps.js';
@@ -49,7 +49,7 @@ export async function membersRun(
   print: Print,
 ): Promise<readonly string[]> {
   mkdirSync(folder);
-  const cluster = await ChangingCluster.make(folder);
+  const cluster = await ChangingCluster.create(folder);
   const history = new History(() => performance.now());
   const { acknowledgedMs, sent } = history;
   return whileFounded(cluster, async () => {
@@ -84,7 +84,7 @@ async function changeAll(site: Site, options: KillOptions): Promise<Changed> {
     rounds.push(round);
     print(memberLine(round, history.acknowledgedMs));
   };
-  await until('an acknowledgement', answeredMsMax, () => history.acknowledgedMs[0]);
+  await waitFor('an acknowledgement', answeredMsMax, () => history.acknowledgedMs[0]);
   const quietGapMs = await quietGap(history);
   print(`gap ${quietGapMs.toFixed(0)} ms before the first change`);
   while (rounds.length < stepsPerCycle) await next(false);
@@ -102,9 +102,9 @@ async function changeAll(site: Site, options: KillOptions): Promise<Changed> {
 
 /** The longest gap while nothing happens, ms. */
 async function quietGap({ acknowledgedMs }: History): Promise<number> {
-  await pause(warmUpMs);
+  await sleep(warmUpMs);
   const fromMs = performance.now();
-  await pause(quietMs);
+  await sleep(quietMs);
   return gapMs(longestGap(acknowledgedMs, fromMs, performance.now()));
 }
 
@@ -137,7 +137,7 @@ async function change(site: Site, number: number): Promise<Omit<MemberRound, 'wi
 async function silentLines({ workers, history }: Site): Promise<readonly string[]> {
   const fromMs = performance.now();
   const silent = () => workers.names.filter((name) => history.lastMsOf(name) <= fromMs);
-  const all = until('', answeredMsMax, () => (silent().length === 0 ? true : undefined));
+  const all = waitFor('', answeredMsMax, () => (silent().length === 0 ? true : undefined));
   return all.then(
     () => [],
     () => [`every client finds the cluster: broken: no answer to ${silent().join(', ')}`],

@@ -3,8 +3,8 @@
  * processes and slots, every read of all of them finds the same sum.
  */
 import type { Redis } from 'ioredis';
+import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/chance.js';
-import { pause } from '../../until.js';
 import { connectRedis } from '../appending/redisAppender.js';
 import { brokenLine } from '../brokenLine.js';
 import { killPurposes } from '../killPurposes.js';
@@ -58,13 +58,13 @@ export class Accounts {
         draw(this.#seed, killPurposes.account, client, number, count);
       const redis = await connectRedis(this.#ports[drawn(0) % this.#ports.length]!, answerMsMax);
       if (redis === undefined) {
-        await pause(retryMs);
+        await sleep(retryMs);
         continue;
       }
       try {
         for (let count = 1; !this.#isStopped; count++) {
           await act(redis, drawn(count));
-          await pause(this.#pauseMs);
+          await sleep(this.#pauseMs);
         }
       } catch {
         // Whether it was done is not known, or it was not: another process may do better.

@@ -1,6 +1,7 @@
 /** Clients that know nothing of slots, and count in one after another, at whichever server. */
+
+import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/chance.js';
-import { pause } from '../../until.js';
 import { connectRedis, failedType } from '../appending/redisAppender.js';
 import { killPurposes } from '../killPurposes.js';
 import { type Counted, counterKeys, type SlotCounters } from './slotCounters.js';
@@ -42,7 +43,7 @@ export class Counting {
     for (let number = 0; !this.#isStopped; number++) {
       const drawn = draw(seed, killPurposes.server, client, number);
       const redis = await connectRedis(ports[drawn % ports.length]!, answerMsMax);
-      if (redis === undefined) await pause(retryMs);
+      if (redis === undefined) await sleep(retryMs);
       else await this.#count(client, number, (key) => redis.incr(key));
       redis?.disconnect();
     }
@@ -60,7 +61,7 @@ export class Counting {
       counters.count(slot, outcome);
       if (outcome.type !== 'done') return;
       counted();
-      if (pauseMs > 0) await pause(pauseMs);
+      if (pauseMs > 0) await sleep(pauseMs);
     }
   }
 }

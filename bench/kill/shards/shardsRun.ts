@@ -1,9 +1,9 @@
 /** Moves slots between groups without a pause, under load, while processes are killed. */
 import { mkdirSync } from 'node:fs';
+import { waitFor } from '../../../cli/polling.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
 import { draw } from '../../../sim/chance.js';
 import { groupsAt } from '../../shards/groupsView.js';
-import { until } from '../../until.js';
 import { gapMs, longestGap } from '../gaps.js';
 import { giveUntilDone } from '../giveUntilDone.js';
 import { whileFounded } from '../killableServers.js';
@@ -34,7 +34,7 @@ export async function shardsRun(
 ): Promise<readonly string[]> {
   mkdirSync(folder);
   const { seed, pauseMs } = options;
-  const cluster = await KillCluster.make(folder, [], groups);
+  const cluster = await KillCluster.create(folder, [], groups);
   const ports = cluster.clientPorts;
   return whileFounded(cluster, async () => {
     const counters = new SlotCounters();
@@ -44,7 +44,7 @@ export async function shardsRun(
     const accounts = new Accounts(ports, seed, pauseMs);
     print(`${clients} connections of ioredis count in ${slotCount} slots; seed ${seed}`);
     try {
-      await until('an acknowledgement', answeredMsMax, () => acknowledgedMs[0]);
+      await waitFor('an acknowledgement', answeredMsMax, () => acknowledgedMs[0]);
       await moveAll(cluster, options, folder, acknowledgedMs, print);
     } finally {
       await Promise.all([counting.stop(), accounts.stop()]);
@@ -96,7 +96,7 @@ async function moveAt(cluster: KillCluster, seed: number, number: number) {
   const drawn = (what: number) => draw(seed, killPurposes.slots, number, what);
   const first = drawn(0) % slotCount;
   const last = Math.min(slotCount - 1, first + (drawn(1) % slotsMax));
-  const others = await until('the plan', answeredMsMax, () => groupsWithout(cluster, first));
+  const others = await waitFor('the plan', answeredMsMax, () => groupsWithout(cluster, first));
   return { first, last, group: others[drawn(2) % others.length]! };
 }
 

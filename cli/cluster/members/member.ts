@@ -4,9 +4,9 @@
  * where it is.
  */
 import type { MembersChange } from '../../../actors/membersFormat.js';
+import { repeatUntilAborted } from '../../polling.js';
 import { Refusal } from '../../refusal.js';
 import { progressLines } from '../../terminal/progressLines.js';
-import { repeatedly } from '../../terminal/repeatedly.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import { askRedis } from '../askRedis.js';
 import { changeIn, type GroupOptions, groupsOf } from '../groups/groupsOf.js';
@@ -117,7 +117,7 @@ async function settled(
   const say = options.json === true ? () => {} : progressLines();
   const isOver = new AbortController();
   let end: MembersView | undefined;
-  await repeatedly(pollMs, AbortSignal.any([signal, isOver.signal]), async () => {
+  await repeatUntilAborted(pollMs, AbortSignal.any([signal, isOver.signal]), async () => {
     const view = await membersView(options);
     const text = view.index < index ? 'the change is written down' : changeText(view);
     if (text !== undefined) return say(text);

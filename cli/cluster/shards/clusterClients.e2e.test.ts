@@ -2,10 +2,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll } from 'vitest';
-import { freeBasePort } from '../../../actors/transport/nodeFreePorts.fixture.js';
 import { eventually } from '../../../properties/support/eventually.js';
 import { clusterClientsContract } from '../../../services/kv/groups/clusterClients.contract.js';
 import { Workplace } from '../../commandRun.fixture.js';
+import { freeBasePort } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { groupPortOffset } from '../groups/groupPorts.js';
 

@@ -5,11 +5,11 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../../../actors/transport/nodeFreePorts.fixture.js';
 import { eventually } from '../../../properties/support/eventually.js';
 import { foundKvServer } from '../../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../../services/kv/nodeKvServer.js';
 import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
+import { freePorts } from '../../freePorts.js';
 import { printed } from '../printed.fixture.js';
 import { changeShards, showShards } from './shards.js';
 

@@ -1,10 +1,10 @@
 /** Three processes with three groups, the commands that divide the keys, and what they refuse. */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freeBasePort, freePorts } from '../../../actors/transport/nodeFreePorts.fixture.js';
 import { eventually } from '../../../properties/support/eventually.js';
 import type { ShardsReport } from '../../../services/kv/hosting/shardsReport.js';
 import { type CommandRun, Workplace } from '../../commandRun.fixture.js';
+import { freeBasePort, freePorts } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { groupPortOffset } from '../groups/groupPorts.js';
 import { asked, type Outcome } from '../printed.fixture.js';

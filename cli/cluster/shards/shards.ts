@@ -6,9 +6,9 @@
 
 import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
 import type { Shards } from '../../../services/shards/shardRanges.js';
+import { repeatUntilAborted } from '../../polling.js';
 import { Refusal } from '../../refusal.js';
 import { progressLines } from '../../terminal/progressLines.js';
-import { repeatedly } from '../../terminal/repeatedly.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import type { ServersOptions } from '../serverAnswer.js';
 import { progressText, shardsTable, slotsToMove } from './shardsTable.js';
@@ -96,7 +96,7 @@ async function settled(
   const startedMs = performance.now();
   let most = 0;
   let end: ShardsView | undefined;
-  await repeatedly(pollMs, AbortSignal.any([signal, isOver.signal]), async () => {
+  await repeatUntilAborted(pollMs, AbortSignal.any([signal, isOver.signal]), async () => {
     const view = await shardsView(options);
     most = Math.max(most, slotsToMove(view));
     const text =

@@ -3,8 +3,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { freePorts } from '../../../actors/transport/nodeFreePorts.fixture.js';
-import { eventually } from '../../../properties/support/eventually.js';
+import {
+  ClusterPoller,
+  fetchStatus,
+  type ServerStatus,
+} from '../../../cli/cluster/clusterPolling.js';
+import { freePorts } from '../../../cli/freePorts.js';
+import { patienceMs } from '../../../properties/support/eventually.js';
 import { IllServer, type Wrapping } from './illServer.fixture.js';
 
 const ids = ['s1', 's2', 's3'] as const;
@@ -13,15 +18,7 @@ export const electionTimeoutMs = 1_500;
 /** One of the servers. */
 export type Id = (typeof ids)[number];
 
-/** What a server says of itself in INFO. */
-export interface Said {
-  readonly id: Id;
-  readonly role: string;
-  readonly term: number;
-  readonly leader: string;
-  readonly commitIndex: number;
-  readonly appliedIndex: number;
-}
+type LeaderStatus = ServerStatus & { readonly id: Id };
 
 /** A client that never sends anything twice, and waits for no connection. */
 export function redisClient(port: number): Redis {
@@ -55,7 +52,6 @@ export class IllCluster {
   readonly #ports: readonly number[];
   readonly #servers = new Map<Id, IllServer>();
   readonly #started: IllServer[] = [];
-  readonly #clients = new Map<Id, Redis>();
 
   /** Founds the cluster; answers when all follow one leader. `start` starts a server. */
   static async found(
@@ -114,9 +110,8 @@ export class IllCluster {
   }
 
   /** Ends a server at once; answers when it is gone. */
-  async kill(id: Id): Promise<void> {
-    this.server(id).signal('SIGKILL');
-    await this.server(id).ended;
+  kill(id: Id): Promise<void> {
+    return this.server(id).kill();
   }
 
   /** A port that nobody listens on at this moment. */
@@ -129,41 +124,31 @@ export class IllCluster {
   }
 
   /** The leader that most servers follow, as soon as there is one among `among`. */
-  leader(among: readonly Id[] = ids): Promise<Said> {
-    return eventually(async () => {
-      const said = await this.#ask(among);
-      const isFollowed = (one: Said): boolean =>
-        said.filter((other) => follows(other, one)).length * 2 > ids.length;
-      const leader = said.find((one) => one.role === 'leader' && isFollowed(one));
-      if (leader === undefined) throw new Error(`no leader: ${JSON.stringify(said)}`);
-      return leader;
-    });
+  leader(among: readonly Id[] = ids): Promise<LeaderStatus> {
+    return this.#poller(among).leader() as Promise<LeaderStatus>;
   }
 
   /** Waits until a server wants to lead, and nobody lets it: whenever it is asked, it does so. */
   async standsInVain(id: Id): Promise<void> {
     for (let times = 0; times < 20; ) {
-      const [said] = await this.#ask([id]);
-      times = said?.role === 'preCandidate' ? times + 1 : 0;
+      const status = await fetchStatus(this.redisPort(id));
+      times = status?.role === 'preCandidate' ? times + 1 : 0;
     }
   }
 
   /** Answers the leader when all follow it, and have applied all that was committed. */
-  caughtUp(): Promise<Said> {
-    return eventually(async () => {
-      const said = await this.#ask(ids);
-      const leader = said.find(({ role }) => role === 'leader');
-      const isWell =
-        leader !== undefined &&
-        said.length === ids.length &&
-        said.every((one) => follows(one, leader) && one.appliedIndex === leader.commitIndex);
-      if (!isWell) throw new Error(`not caught up: ${JSON.stringify(said)} ${this.#complaints()}`);
-      return leader;
-    });
+  async caughtUp(): Promise<LeaderStatus> {
+    try {
+      return (await this.#poller(ids).caughtUp()) as LeaderStatus;
+    } catch (cause) {
+      throw new Error(`not caught up: ${ids.map((id) => this.server(id).stderr).join('')}`, {
+        cause,
+      });
+    }
   }
 
   /** Whatever has happened: all are well again, run, and have caught up. */
-  async recover(): Promise<Said> {
+  async recover(): Promise<LeaderStatus> {
     for (const id of ids) {
       const server = this.server(id);
       server.signal('SIGCONT');
@@ -191,49 +176,14 @@ export class IllCluster {
   }
 
   async end(): Promise<void> {
-    for (const client of this.#clients.values()) client.disconnect();
     await Promise.all([...this.#servers.keys()].map((id) => this.kill(id)));
     rmSync(this.#root, { recursive: true, force: true, maxRetries: 5 });
   }
 
-  async #ask(among: readonly Id[]): Promise<Said[]> {
-    const said = await Promise.all(among.map((id) => this.#status(id)));
-    return said.filter((one) => one !== undefined);
+  /** Polls only `polledIds`, since a request to a suspended server would block. */
+  #poller(polledIds: readonly Id[]): ClusterPoller {
+    const statusOf = (id: Id) =>
+      polledIds.includes(id) ? fetchStatus(this.redisPort(id)) : undefined;
+    return new ClusterPoller(() => Promise.all(ids.map(statusOf)), patienceMs);
   }
-
-  async #status(id: Id): Promise<Said | undefined> {
-    let client = this.#clients.get(id);
-    if (client === undefined || client.status === 'end') {
-      client = redisClient(this.redisPort(id));
-      this.#clients.set(id, client);
-    }
-    try {
-      if (client.status === 'wait') await client.connect();
-      return saidIn(await client.info('raftchart'));
-    } catch {
-      client.disconnect();
-      return undefined;
-    }
-  }
-
-  #complaints(): string {
-    return ids.map((id) => this.server(id).stderr).join('');
-  }
-}
-
-function follows(one: Said, leader: Said): boolean {
-  return one.leader === leader.id && one.term === leader.term;
-}
-
-function saidIn(info: string): Said {
-  const lines = new Map(info.split('\r\n').map((line) => line.split(':') as [string, string]));
-  const number = (name: string): number => Number(lines.get(name));
-  return {
-    id: lines.get('server_id') as Id,
-    role: lines.get('role')!,
-    term: number('term'),
-    leader: lines.get('leader')!,
-    commitIndex: number('commit_index'),
-    appliedIndex: number('applied_index'),
-  };
 }

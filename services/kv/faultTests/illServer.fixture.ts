@@ -1,11 +1,9 @@
 /** One server as a process of its own, whose world can be made worse from outside. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
-import { eventually } from '../../../properties/support/eventually.js';
+import { mainPath, userEnvironment } from '../../../cli/commandRun.fixture.js';
+import { ManagedProcess } from '../../../cli/managedProcess.js';
+import { patienceMs } from '../../../properties/support/eventually.js';
 
-/** What is compiled: tests of processes build it before they begin. */
-const mainPath = fileURLToPath(new URL('../../../dist/cli/main.js', import.meta.url));
 const faultsUrl = new URL('./nodeFaults.mjs', import.meta.url).href;
 
 /** What a disk is like from now on. */
@@ -36,41 +34,13 @@ export type Fault =
 export type Wrapping = readonly string[];
 
 /** A process of `raftchart serve`, from its start to its end. */
-export class IllServer {
-  stdout = '';
-  stderr = '';
-  /** The exit code, or the signal that ended it. */
-  readonly ended: Promise<number | NodeJS.Signals>;
-  isRunning = true;
-  readonly #child: ChildProcess;
+export class IllServer extends ManagedProcess {
   #faults = 0;
 
   /** Runs `raftchart serve` with further words. */
   constructor(words: readonly string[], wrapping: Wrapping = []) {
-    // Without the variables that test runners set.
-    const { NODE_ENV: _, FORCE_COLOR: __, ...env } = process.env;
     const node = [process.execPath, '--import', faultsUrl, mainPath, 'serve', ...words];
-    const [command = '', ...rest] = [...wrapping, ...node];
-    const stdio = ['ignore', 'pipe', 'pipe', 'ipc'] as const;
-    const child = spawn(command, rest, { stdio: [...stdio], env });
-    this.#child = child;
-    child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.stdout += text));
-    child.stderr?.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
-    child.on('error', () => {});
-    this.ended = new Promise((resolve) => {
-      child.once('close', (code, signal) => {
-        this.isRunning = false;
-        resolve(code ?? signal!);
-      });
-    });
-  }
-
-  get pid(): number {
-    return this.#child.pid!;
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    this.#child.kill(signal);
+    super([...wrapping, ...node], { env: userEnvironment(), ipc: true });
   }
 
   /** Answers when the fault is in force; after a stall, when that is over. */
@@ -91,11 +61,8 @@ export class IllServer {
   }
 
   /** Waits until it is up. */
-  listens(): Promise<void> {
-    return eventually(() => {
-      if (!this.isRunning) throw new Error(`it ended: ${this.stderr}`);
-      if (!/: up; /u.test(this.stdout)) throw new Error(`not up: ${this.stdout}${this.stderr}`);
-    });
+  async listens(): Promise<void> {
+    await this.waitForOutput(/: up; /u, patienceMs);
   }
 
   #tell(fault: Fault): Promise<number> {
@@ -104,11 +71,11 @@ export class IllServer {
       const heard = (message: unknown): void => {
         const answer = message as { readonly number: number; readonly ms: number };
         if (answer.number !== number) return;
-        this.#child.off('message', heard);
+        this.child.off('message', heard);
         resolve(answer.ms);
       };
-      this.#child.on('message', heard);
-      this.#child.send({ number, fault }, (error) => error === null || reject(error));
+      this.child.on('message', heard);
+      this.child.send({ number, fault }, (error) => error === null || reject(error));
     });
   }
 }

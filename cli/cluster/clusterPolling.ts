@@ -1,0 +1,96 @@
+/**
+ * Polls the servers of a cluster until it has a leader, has caught up or has converged. Shared by
+ * the benchmarks, the kill test and the end-to-end tests.
+ */
+import type { KvReport } from '../../services/kv/kvReport.js';
+import { waitFor } from '../polling.js';
+import { reportOf } from './serverAnswer.js';
+
+/** The part of a server's status that etcd can report too. */
+export type ServerStatus = Pick<
+  KvReport,
+  'id' | 'role' | 'term' | 'leaderId' | 'commitIndex' | 'lastApplied' | 'lastIndex'
+>;
+
+/** One entry per member; undefined for a server that did not respond. */
+export type ClusterStatus = readonly (ServerStatus | undefined)[];
+
+const statusTimeoutMs = 5_000;
+
+/** Fetches the status of the server with this Redis port; undefined if it does not respond. */
+export function fetchStatus(port: number): Promise<ServerStatus | undefined> {
+  return reportOf({ host: '127.0.0.1', port }, undefined, statusTimeoutMs).catch(() => undefined);
+}
+
+/** Each wait resolves with the leader's status. It rejects on timeout, or if a fetch throws. */
+export class ClusterPoller {
+  readonly #fetchStatuses: () => Promise<ClusterStatus>;
+  readonly #timeoutMs: number;
+
+  constructor(fetchStatuses: () => Promise<ClusterStatus>, timeoutMs: number) {
+    this.#fetchStatuses = fetchStatuses;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Waits until a majority follows one leader. */
+  leader(): Promise<ServerStatus> {
+    return this.#waitFor('a leader', () => true);
+  }
+
+  /** Waits until all servers have applied the committed entries, except for the last `lagMax`. */
+  caughtUp(lagMax = 0): Promise<ServerStatus> {
+    // The second sample lets the condition hold under continuous writes.
+    return this.#waitFor('all servers to catch up', async (leader) =>
+      areCaughtUp(await this.#fetchStatuses(), leader, lagMax),
+    );
+  }
+
+  /** Waits until all logs have the same length and are fully applied. Writes must have stopped. */
+  converged(): Promise<ServerStatus> {
+    return this.#waitFor('all logs to converge', (leader, statuses) =>
+      areConverged(statuses, leader),
+    );
+  }
+
+  #waitFor(
+    description: string,
+    isReady: (leader: ServerStatus, statuses: ClusterStatus) => boolean | Promise<boolean>,
+  ): Promise<ServerStatus> {
+    let statuses: ClusterStatus = [];
+    const describe = () => `${description}: ${JSON.stringify(statuses)}`;
+    return waitFor(describe, this.#timeoutMs, async () => {
+      statuses = await this.#fetchStatuses();
+      const leader = majorityLeader(statuses);
+      return leader !== undefined && (await isReady(leader, statuses)) ? leader : undefined;
+    });
+  }
+}
+
+function majorityLeader(statuses: ClusterStatus): ServerStatus | undefined {
+  return statuses.find(
+    (leader) =>
+      leader?.role === 'leader' &&
+      statuses.filter((status) => follows(status, leader)).length * 2 > statuses.length,
+  );
+}
+
+function areCaughtUp(statuses: ClusterStatus, leader: ServerStatus, lagMax: number): boolean {
+  return statuses.every(
+    (status) => follows(status, leader) && status.lastApplied >= leader.commitIndex - lagMax,
+  );
+}
+
+function areConverged(statuses: ClusterStatus, leader: ServerStatus): boolean {
+  return statuses.every(
+    (status) =>
+      follows(status, leader) &&
+      status.lastIndex === leader.lastIndex &&
+      status.commitIndex === leader.lastIndex &&
+      status.lastApplied === leader.lastIndex,
+  );
+}
+
+/** A leader counts as its own follower. */
+function follows(status: ServerStatus | undefined, leader: ServerStatus): status is ServerStatus {
+  return status?.leaderId === leader.id && status.term === leader.term;
+}

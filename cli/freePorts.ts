@@ -1,0 +1,52 @@
+/**
+ * Probes and reserves loopback ports. A reservation lasts until the process exits, even while no
+ * server listens on the port, so tests and benchmarks can run concurrently and restart servers.
+ */
+import { createSocket, type Socket } from 'node:dgram';
+import { createServer } from 'node:net';
+
+const host = '127.0.0.1';
+/** Below the ephemeral ports of outgoing connections, which start at 32,768 or higher. */
+const portRange = { first: 10_000, count: 22_000 } as const;
+const attemptsMax = 1_000;
+
+/** Listens on `port` briefly. Returns the error if that fails. */
+export function probePort(port: number): Promise<NodeJS.ErrnoException | undefined> {
+  return new Promise((resolve) => {
+    const server = createServer().once('error', resolve);
+    server.listen(port, host, () => server.close(() => resolve(undefined)));
+  });
+}
+
+/** Reserves `count` distinct free ports. */
+export async function freePorts(count: number): Promise<number[]> {
+  const ports: number[] = [];
+  while (ports.length < count) ports.push(await freeBasePort([0]));
+  return ports;
+}
+
+/** Returns a base port, and reserves the ports at these `offsets` from it. */
+export async function freeBasePort(offsets: readonly number[]): Promise<number> {
+  for (let attempt = 0; attempt < attemptsMax; attempt++) {
+    const base = portRange.first + Math.floor(Math.random() * portRange.count);
+    const locks = await Promise.all(offsets.map((offset) => reservePort(base + offset)));
+    if (!locks.includes(undefined)) return base;
+    for (const socket of locks) socket?.close();
+  }
+  throw new Error(`no free port of ${host} above ${portRange.first} in ${attemptsMax} attempts`);
+}
+
+/**
+ * Uses the UDP port of the same number as a lock: only one process can bind it, it does not block
+ * TCP, and it is released on exit. Returns undefined if the port is reserved or in use.
+ */
+async function reservePort(port: number): Promise<Socket | undefined> {
+  const socket = createSocket('udp4').unref();
+  const isBound = await new Promise<boolean>((resolve) => {
+    socket.once('error', () => resolve(false));
+    socket.bind({ port, address: host, exclusive: true }, () => resolve(true));
+  });
+  if (isBound && (await probePort(port)) === undefined) return socket;
+  socket.close();
+  return undefined;
+}

@@ -1,0 +1,123 @@
+/**
+ * A child process whose output is collected, and that can be awaited, signalled and stopped.
+ * `raftchart start`, the benchmarks and the end-to-end tests all spawn their processes with it.
+ */
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import { closeSync, openSync, readFileSync } from 'node:fs';
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { waitFor } from './polling.js';
+
+/** The CLI's entry point, if this module runs compiled. It skips the launcher's build step. */
+export const compiledMainPath = fileURLToPath(new URL('main.js', import.meta.url));
+
+/** Number of output lines that an error message quotes. */
+const quotedLinesMax = 8;
+
+export interface ProcessOptions extends Pick<SpawnOptions, 'cwd' | 'env' | 'detached'> {
+  /** Default: `ignore`. */
+  readonly stdin?: 'ignore' | 'pipe';
+  /** Appends stdout and stderr to this file instead of keeping them in memory. */
+  readonly logPath?: string;
+  /** Keeps only this many trailing characters of stdout and of stderr. Default: all. */
+  readonly outputCharsMax?: number;
+  /** Opens Node's IPC channel to the process. */
+  readonly ipc?: boolean;
+}
+
+export class ManagedProcess {
+  /** The output so far. Both stay empty if it goes to a log file. */
+  stdout = '';
+  stderr = '';
+  /** The exit code or the terminating signal; undefined while the process runs. */
+  exitStatus: number | NodeJS.Signals | undefined;
+  /** Set if the process could not be spawned. */
+  spawnError: Error | undefined;
+  /** Resolves with {@link exitStatus} once all output has been collected. Never rejects. */
+  readonly ended: Promise<number | NodeJS.Signals>;
+  /** For IPC. */
+  readonly child: ChildProcess;
+  readonly #logPath: string | undefined;
+
+  /** Spawns `commandLine`: a program followed by its arguments. */
+  constructor(commandLine: readonly string[], options: ProcessOptions = {}) {
+    const { stdin = 'ignore', logPath, outputCharsMax = Infinity, ipc, ...spawnOptions } = options;
+    const output = logPath === undefined ? 'pipe' : openSync(logPath, 'a');
+    const child = spawn(commandLine[0]!, commandLine.slice(1), {
+      ...spawnOptions,
+      stdio: ipc ? [stdin, output, output, 'ipc'] : [stdin, output, output],
+    });
+    if (output !== 'pipe') closeSync(output);
+    this.child = child;
+    this.#logPath = logPath;
+    for (const stream of ['stdout', 'stderr'] as const) {
+      child[stream]?.setEncoding('utf8').on('data', (text: string) => {
+        this[stream] = (this[stream] + text).slice(-outputCharsMax);
+      });
+    }
+    child.on('error', (error) => {
+      if (child.pid === undefined) this.spawnError = error;
+    });
+    this.ended = new Promise((resolve) => {
+      // At 'exit', output may still be in the pipes.
+      child.once('close', (code, signal) => resolve((this.exitStatus = code ?? signal!)));
+    });
+  }
+
+  /** Undefined if the process could not be spawned. */
+  get pid(): number | undefined {
+    return this.child.pid;
+  }
+
+  get isRunning(): boolean {
+    return this.exitStatus === undefined;
+  }
+
+  /** Returns the log file's content, or else stdout followed by stderr. */
+  output(): string {
+    if (this.#logPath === undefined) return this.stdout + this.stderr;
+    return readFileSync(this.#logPath, 'utf8');
+  }
+
+  /** Returns the last `count` lines of {@link output}. */
+  lastLines(count: number): string {
+    return this.output().trimEnd().split('\n').slice(-count).join('\n');
+  }
+
+  /** Throws, quoting the last lines of output, if the process has exited. */
+  assertRunning(): void {
+    if (this.isRunning) return;
+    const details = this.spawnError?.message ?? this.lastLines(quotedLinesMax);
+    throw new Error(`${this.child.spawnfile} exited early (${this.exitStatus}):\n${details}`);
+  }
+
+  /** Waits for a match in stdout or the log file. Rejects on timeout, or if the process exits. */
+  waitForOutput(pattern: RegExp, timeoutMs: number): Promise<RegExpExecArray> {
+    const description = () => `${pattern} in:\n${this.output()}`;
+    return waitFor(description, timeoutMs, () => {
+      const match = pattern.exec(this.#logPath === undefined ? this.stdout : this.output());
+      if (match === null) this.assertRunning();
+      return match ?? undefined;
+    });
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    // Without a pid, Node would signal the caller's own process group.
+    if (this.pid !== undefined) this.child.kill(signal);
+  }
+
+  /** Signals the process group, as Ctrl-C in a terminal does. Requires `detached`. */
+  signalGroup(signal: NodeJS.Signals): void {
+    try {
+      process.kill(-this.pid!, signal);
+    } catch {
+      // Every process of the group has exited.
+    }
+  }
+
+  /** Sends a signal and resolves when the process has exited. */
+  async kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    this.signal(signal);
+    await this.ended;
+  }
+}

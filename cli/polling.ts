@@ -1,0 +1,47 @@
+/** Polling loops for conditions that other processes bring about. */
+import { setTimeout as sleep } from 'node:timers/promises';
+
+export { sleep };
+
+/** Returns undefined while the condition does not hold. An exception ends the polling. */
+type Check<T> = () => T | undefined | Promise<T | undefined>;
+
+const defaultIntervalMs = 20;
+
+/** Calls `check` until it returns a value, at least once. Returns undefined on timeout. */
+export async function poll<T>(
+  timeoutMs: number,
+  intervalMs: number,
+  check: Check<T>,
+): Promise<T | undefined> {
+  const deadlineMs = performance.now() + timeoutMs;
+  for (;;) {
+    const result = await check();
+    if (result !== undefined || performance.now() >= deadlineMs) return result;
+    await sleep(intervalMs);
+  }
+}
+
+/** Like {@link poll}, but throws on timeout. `description` names the awaited condition. */
+export async function waitFor<T>(
+  description: string | (() => string),
+  timeoutMs: number,
+  check: Check<T>,
+): Promise<T> {
+  const result = await poll(timeoutMs, defaultIntervalMs, check);
+  if (result !== undefined) return result;
+  const text = typeof description === 'string' ? description : description();
+  throw new Error(`timed out after ${timeoutMs} ms waiting for ${text}`);
+}
+
+/** Calls `run` with 0, 1, 2... until `signal` aborts, and sleeps `intervalMs` after each call. */
+export async function repeatUntilAborted(
+  intervalMs: number,
+  signal: AbortSignal,
+  run: (round: number) => Promise<void>,
+): Promise<void> {
+  for (let round = 0; !signal.aborted; round++) {
+    await run(round);
+    await sleep(intervalMs, undefined, { signal }).catch(() => {});
+  }
+}
