@@ -38,7 +38,8 @@ describe('the program', () => {
   });
 
   it('serves as the server that it is told to be', async () => {
-    const own = 'serve --id s1 --servers s1=h:1,s2=h:2 --data d --found --cluster c --password p';
+    const own =
+      'serve --id s1 --servers s1=h:1,s2=h:2 --data d --bootstrap --cluster c --password p';
     const addresses = '--redis 0.0.0.0:6379 --listen 0.0.0.0:1';
     const { action, given } = await run(...own.split(' '), ...addresses.split(' '));
     expect(action).toBe('serve');
@@ -47,7 +48,7 @@ describe('the program', () => {
         id: 's1',
         servers: { s1: 'h:1', s2: 'h:2' },
         data: 'd',
-        found: true,
+        bootstrap: true,
         redis: { host: '0.0.0.0', port: 6379 },
         listen: { host: '0.0.0.0', port: 1 },
         cluster: 'c',
@@ -55,6 +56,15 @@ describe('the program', () => {
         drainMs: 5_000,
       },
     ]);
+  });
+
+  it.each(['--bootstrap', '--found'])('bootstraps a server with %s', async (flag) => {
+    const serve = (args: string) => run(...`serve --id s1 --data d ${flag} ${args}`.split(' '));
+    const { given } = await serve('--servers s1=h:1 --groups 2');
+    expect(given?.[0]).toMatchObject({ bootstrap: true, groups: 2 });
+    expect((await serve('--listen h:1')).printed).toContain('--bootstrap needs --servers');
+    expect((await serve('--listen h:1 --join h:2')).printed).toContain('cannot be used with');
+    expect((await serve('--help')).printed).toMatch(/--found +alias of --bootstrap/u);
   });
 
   it('serves as a new server of a running cluster, or as its folder has it', async () => {
@@ -130,7 +140,7 @@ describe('the program', () => {
     expect((await run('start', '--groups', '3')).given?.[0]).toMatchObject({ groups: 3 });
     const own = 'init --id s1 --servers s1=h:1 --data d --groups 2 --cluster main'.split(' ');
     expect((await run(...own)).given?.[0]).toMatchObject({ groups: 2 });
-    const other = 'serve --id s1 --servers s1=h:1 --data d --found --cluster main/2'.split(' ');
+    const other = 'serve --id s1 --servers s1=h:1 --data d --bootstrap --cluster main/2'.split(' ');
     expect((await run(...other)).given?.[0]).toMatchObject({ cluster: 'main/2' });
   });
 
@@ -168,7 +178,6 @@ describe('the program', () => {
     [['explore', '--servers', '6'], 'Give a whole number from 1 to 5.'],
     [['init', '--id', 's1', '--data', 'd'], "required option '--servers <list>' not specified"],
     [['serve', '--id', 's1'], "required option '--data <folder>' not specified"],
-    [['serve', '--id', 's1', '--data', 'd', '--found'], '--found needs --servers'],
     [['serve', '--id', 's1', '--data', 'd', '--join', 'h:1'], '--join needs --listen'],
     [
       'serve --id s1 --data d --join h:1 --listen 0.0.0.0:1'.split(' '),
@@ -194,7 +203,7 @@ describe('the program', () => {
     [['member', 'add', 's4'], 'Name each server: s1=s4.'],
     [['member', 'replace', 's3'], "missing required argument 'id=host:port'"],
     [['start', '--groups', '9'], 'Give a whole number from 1 to 8.'],
-    [['serve', '--id', 's1', '--data', 'd', '--groups', '2'], '--groups needs --found'],
+    [['serve', '--id', 's1', '--data', 'd', '--groups', '2'], '--groups needs --bootstrap'],
     [['shards', 'add', 'main/2'], 'Name the group and its servers: main/2=host:port'],
     [['shards', 'move', '9-7', 'main/2'], 'Give a slot from 0 to 16383'],
     [['shards', 'move', '7'], "missing required argument 'group'"],

@@ -11,7 +11,12 @@ import type { RecoverOptions } from './cluster/members/recover.js';
 import { addServerProtection, assertWholeTls } from './cluster/protection.js';
 import type { ServeOptions } from './cluster/serve.js';
 import type { ServersOptions } from './cluster/serverAnswer.js';
-import { assertNamed, namingServers, serverCommand } from './cluster/serverCommand.js';
+import {
+  addBootstrapOption,
+  assertNamed,
+  namingServers,
+  serverCommand,
+} from './cluster/serverCommand.js';
 import { addShards } from './cluster/shards/shardsCommands.js';
 import type { StartOptions } from './cluster/startCluster.js';
 import type { StatusOptions } from './cluster/status.js';
@@ -155,13 +160,12 @@ function addServe(raftchart: Command, actions: Actions): void {
 
 /** Adds how a server comes to its data. */
 function beginning(serve: Command): Command {
-  return serve
-    .option('--found', 'create the server first, like "init"; for its first start only')
-    .addOption(hostingGroups('with --found: '))
+  return addBootstrapOption(serve)
+    .addOption(hostingGroups('with --bootstrap: '))
     .addOption(
       new Option('--join <addresses>', 'join the running cluster of these servers, as a new one')
         .argParser(addressesValue)
-        .conflicts(['found', 'servers']),
+        .conflicts(['bootstrap', 'servers']),
     )
     .option(
       '--address <address>',
@@ -172,9 +176,9 @@ function beginning(serve: Command): Command {
 
 /** Ends the command with an error where a server is to begin, and others could not find it. */
 function assertReachable(options: ServeOptions, command: Command): void {
-  const { found, servers, join, address, listen, groups } = options;
-  if (found !== true && groups !== undefined) command.error('error: --groups needs --found');
-  if (found === true && servers === undefined) command.error('error: --found needs --servers');
+  const { bootstrap, servers, join, address, listen, groups } = options;
+  if (!bootstrap && groups !== undefined) command.error('error: --groups needs --bootstrap');
+  if (bootstrap && servers === undefined) command.error('error: --bootstrap needs --servers');
   if (join === undefined || address !== undefined) return;
   if (listen === undefined)
     command.error('error: --join needs --listen, its address for the others');

@@ -53,7 +53,7 @@ export class KillCluster extends KillableServers {
       `--cluster=${this.name}`,
       `--redis=127.0.0.1:${this.clientPorts[server]}`,
       `--data=${join(this.#folder, id)}`,
-      ...(bootstrap ? ['--found', `--groups=${this.groups}`] : []),
+      ...(bootstrap ? ['--bootstrap', `--groups=${this.groups}`] : []),
     ];
     return spawnRaftchart(args, join(this.#folder, `${id}.log`), this.#nodeArgs);
   }

@@ -12,7 +12,7 @@ export async function assertFounded({
 }: Omit<InitOptions, 'servers'>): Promise<void> {
   const content = await folderContent(data);
   if (content.type === 'empty') {
-    const first = 'if its cluster is new, found it once, with "init" or with --found';
+    const first = 'if its cluster is new, found it once, with "init" or with --bootstrap';
     const lost =
       'if it has lost its data, start it with --join under a new id, and put that in its place ' +
       'with "raftchart member replace"';

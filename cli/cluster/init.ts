@@ -51,7 +51,7 @@ export async function found(options: InitOptions): Promise<readonly string[]> {
   }
   if (founded.length > 0) return founded;
   const held = heldIn(data, { cluster, id });
-  throw new Refusal(`${held}; start it with "serve", without --found`);
+  throw new Refusal(`${held}; start it with "serve", without --bootstrap`);
 }
 
 function heldIn(folder: string, { id, cluster }: { id: ServerId; cluster: string }): string {

@@ -47,7 +47,7 @@ async function refused(run: CommandRun): Promise<string> {
 
 describe('raftchart serve', () => {
   it('founds on demand, serves get, set and status, and stops on a signal', async () => {
-    const first = serve('--found');
+    const first = serve('--bootstrap');
     await first.printed(/leader in term/u);
     expect(await ask('set', 'key', 'vålue')).toEqual({ exitCode: 0, stdout: 'OK\n', stderr: '' });
     const got = await outcome(place.run('get', 'key', ...here()));
@@ -69,7 +69,7 @@ describe('raftchart serve', () => {
   it('refuses a folder that was never founded, and leaves it alone', async () => {
     const line = await refused(serve());
     expect(line).toContain('server s1 was never founded in folder');
-    expect(line).toContain('--found');
+    expect(line).toContain('--bootstrap');
     expect(existsSync(path.join(place.folder, 'folder'))).toBe(false);
   });
 
@@ -81,14 +81,16 @@ describe('raftchart serve', () => {
     const other = serve('--id=s2', `--servers=s2=127.0.0.1:${ports.raft}`);
     expect(await refused(other)).toContain('folder belongs to server s1 of cluster main');
     expect(await refused(serve('--cluster=c'))).toContain('not to server s1 of cluster c');
-    expect(await refused(serve('--found'))).toContain('without --found');
+    for (const flag of ['--bootstrap', '--found']) {
+      expect(await refused(serve(flag))).toContain('without --bootstrap');
+    }
   });
 
   it.each(['redis', 'raft'] as const)('refuses a taken port (%s)', async (which) => {
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(ports[which], '127.0.0.1', resolve));
     try {
-      expect(await refused(serve('--found'))).toMatch(new RegExp(`\\b${ports[which]}\\b`, 'u'));
+      expect(await refused(serve('--bootstrap'))).toMatch(new RegExp(`\\b${ports[which]}\\b`, 'u'));
     } finally {
       taken.close();
     }
@@ -96,7 +98,7 @@ describe('raftchart serve', () => {
 
   it('refuses a file in the place of the folder', async () => {
     writeFileSync(path.join(place.folder, 'folder'), 'a file');
-    expect(await refused(serve('--found'))).toContain('choose another folder with --data');
+    expect(await refused(serve('--bootstrap'))).toContain('choose another folder with --data');
   });
 
   it.runIf(process.platform === 'linux')('refuses a folder in which it may not write', async () => {
@@ -104,12 +106,12 @@ describe('raftchart serve', () => {
     mkdirSync(locked, { mode: 0o555 });
     // Even the superuser makes no folders in /sys.
     const folder = process.getuid?.() === 0 ? '/sys/raftchart' : path.join(locked, 'folder');
-    const line = await refused(serve('--found', `--data=${folder}`));
+    const line = await refused(serve('--bootstrap', `--data=${folder}`));
     expect(line).toContain(`${folder}: permission denied; choose another folder with --data`);
   });
 
   it.runIf(process.platform === 'linux')('refuses a folder on which a server runs', async () => {
-    await serve('--found').printed(/leader in term/u);
+    await serve('--bootstrap').printed(/leader in term/u);
     const [redis, raft] = await freePorts(2);
     const second = serve(`--servers=s1=127.0.0.1:${raft}`, `--redis=127.0.0.1:${redis}`);
     expect(await refused(second)).toContain('a server is running on folder already');
@@ -118,7 +120,7 @@ describe('raftchart serve', () => {
   it('founds what was not founded to the end before', async () => {
     mkdirSync(path.join(place.folder, 'folder'));
     writeFileSync(path.join(place.folder, 'folder', 'wal-0000000001.log'), new Uint8Array(4096));
-    await serve('--found').printed(/leader in term/u);
+    await serve('--bootstrap').printed(/leader in term/u);
   });
 });
 
@@ -146,7 +148,7 @@ describe('raftchart get, set and status', () => {
   });
 
   it('say what the server says, when that is an error', async () => {
-    await serve('--found', '--password=secret').printed(/leader in term/u);
+    await serve('--bootstrap', '--password=secret').printed(/leader in term/u);
     const { exitCode, stderr } = await ask('get', 'key');
     expect(exitCode).toBe(1);
     expect(stderr).toContain('NOAUTH');

@@ -41,7 +41,7 @@ export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOp
   /** The shortest time without a leader after which there is an election, ms. */
   readonly electionTimeoutMs?: number;
   /** Whether to found it first. */
-  readonly found?: boolean;
+  readonly bootstrap?: boolean;
   /** Servers of the running cluster to which this one is to be added. */
   readonly join?: readonly Address[];
   /** Where the others will reach it, if not where it listens. */
@@ -73,7 +73,7 @@ export async function serve(options: ServeOptions): Promise<void> {
 /** Sees to it that the folder is this server's. */
 async function prepare(options: ServeOptions): Promise<void> {
   const { servers = {}, join: addresses } = options;
-  if (options.found === true) return void (await found({ ...options, servers }));
+  if (options.bootstrap === true) return void (await found({ ...options, servers }));
   const isNew = addresses !== undefined && (await folderContent(options.data)).type === 'empty';
   if (!isNew) return assertFounded(options);
   await join({ ...options, join: addresses, address: addressOf(options)! });

@@ -51,7 +51,7 @@ export class ServedCluster {
   /** Founds and runs a server. */
   serve(server: ServedServer, ...words: readonly string[]): CommandRun {
     const { id, redisPort } = server;
-    const own = [`--id=${id}`, `--data=${id}`, `--redis=127.0.0.1:${redisPort}`, '--found'];
+    const own = [`--id=${id}`, `--data=${id}`, `--redis=127.0.0.1:${redisPort}`, '--bootstrap'];
     const calm = `--election-timeout-ms=${electionTimeoutMs}`;
     server.run = this.#place.run('serve', `--servers=${this.addresses}`, ...own, calm, ...words);
     return server.run;

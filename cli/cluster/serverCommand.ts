@@ -1,5 +1,5 @@
 /** A command about one server of a cluster. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { ServerId } from '../../machines/entry.js';
 import { folderValue, groupValue, serverIdValue, serversValue } from '../optionValues.js';
 
@@ -22,6 +22,13 @@ export function serverCommand(parent: Command, name: string, description: string
 export function namingServers(command: Command): Command {
   const text = 'all servers and their addresses: s1=host:port,s2=...';
   return command.requiredOption('--servers <list>', text, serversValue);
+}
+
+/** Adds `--bootstrap` and its alias `--found`. Either sets the option `bootstrap`. */
+export function addBootstrapOption(command: Command): Command {
+  return command
+    .option('--bootstrap', 'initialize the data folder, then serve; for the first start only')
+    .addOption(new Option('--found', 'alias of --bootstrap').implies({ bootstrap: true }));
 }
 
 interface Named {

@@ -112,7 +112,7 @@ export class ChangingCluster extends KillableServers {
       `--redis=127.0.0.1:${this.#clientPorts[server]}`,
       `--data=${join(this.#folder, id)}`,
       ...this.#words[server]!,
-      ...(bootstrap ? ['--found'] : []),
+      ...(bootstrap ? ['--bootstrap'] : []),
     ];
     return spawnRaftchart(words, join(this.#folder, `${id}.log`));
   }

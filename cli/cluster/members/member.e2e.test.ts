@@ -78,7 +78,7 @@ describe('a change of members that cannot be', () => {
   it('is refused for a server of another cluster', async () => {
     const [raft, redis] = ports;
     const own = [`--servers=s4=${at(raft)}`, `--redis=${at(redis)}`, '--data=other'];
-    const other = place.run('serve', '--id=s4', '--cluster=other', '--found', ...own);
+    const other = place.run('serve', '--id=s4', '--cluster=other', '--bootstrap', ...own);
     await other.printed(/leader in term/u);
     const refusal = await changed({ add: { s4: at(raft) } });
     expect(refusal).toMatch(/^s4 at .* cannot be added: .*belongs to cluster "other"/u);

@@ -58,7 +58,7 @@ describe('an emptied folder', () => {
   });
 
   it('founded anew is refused by the others, who name the remedy, and does not vote', async () => {
-    const wiped = cluster.start(one, ['--found']);
+    const wiped = cluster.start(one, ['--bootstrap']);
     await wiped.listens();
     const reason = new RegExp(
       `${one}.* was known with store .*: its folder was emptied or replaced; ` +

@@ -55,7 +55,7 @@ export class IllCluster {
 
   /** Founds the cluster; answers when all follow one leader. `start` starts a server. */
   static async found(
-    start = (cluster: IllCluster, id: Id): unknown => cluster.start(id, ['--found']),
+    start = (cluster: IllCluster, id: Id): unknown => cluster.start(id, ['--bootstrap']),
   ): Promise<IllCluster> {
     const cluster = new IllCluster(await freePorts(ids.length * 2));
     try {

@@ -42,10 +42,10 @@ let cluster: IllCluster;
 beforeAll(async () => {
   if (!isPossible) return;
   cluster = await IllCluster.found((made, id) => {
-    if (id !== 's1') return made.start(id, ['--found']);
+    if (id !== 's1') return made.start(id, ['--bootstrap']);
     mkdirSync(made.folder(id));
     const data = join(made.folder(id), 'folder');
-    return made.start(id, ['--found', `--data=${data}`], onSmallDisk(made.folder(id)));
+    return made.start(id, ['--bootstrap', `--data=${data}`], onSmallDisk(made.folder(id)));
   });
 });
 afterAll(async () => {
