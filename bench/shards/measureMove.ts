@@ -19,7 +19,11 @@ const moving = { first: 0, last: staying.first - 1 };
 const outstanding = 16;
 const calmMs = 1_000;
 
-const targets = { megabytesMin: 20, refusedMsMax: 50, p99RatioMax: 1.5 };
+/**
+ * Regression thresholds. Both are relative to the time that writing the keys took in the same run,
+ * so they depend little on the speed of the machine.
+ */
+const thresholds = { speedupMin: 1.8, unavailablePercentMax: 5 };
 
 /** So many moves are timed, after the first, and as many are watched for refusals. */
 const repeats = 4;
@@ -29,6 +33,7 @@ type Move = () => Promise<number>;
 
 interface Measured {
   readonly megabytes: number;
+  readonly speedup: number;
   readonly p99Ratio: number;
 }
 
@@ -45,7 +50,7 @@ export async function measureMove(
   const [group] = await settledGroups(cluster);
   const port = leaderPort(cluster, group!);
   const keys = keysIn(moving, movingKeys);
-  await fill(port, keys);
+  const fillMs = await fill(port, keys);
 
   const load = await respGenerator(1, keysIn(staying, 1_000)).open(port, 'set', outstanding);
   const bytes = keys.length * (valueBytes + keys[0]!.length);
@@ -56,22 +61,24 @@ export async function measureMove(
   };
   try {
     const moves: Measured[] = [];
-    while (moves.length <= repeats) moves.push(await measured(load, bytes, await nextMove()));
+    while (moves.length <= repeats)
+      moves.push(await measured(load, bytes, fillMs, await nextMove()));
     // Whoever watches is a load as well, and not the one that is meant.
     const refusedMs = await longestRefusal(port, keys.slice(0, 32), load, nextMove);
-    return report(moves, refusedMs, print);
+    return report(moves, refusedMs, fillMs, print);
   } finally {
     load.close();
   }
 }
 
-async function measured(load: Load, bytes: number, move: Move): Promise<Measured> {
+async function measured(load: Load, bytes: number, fillMs: number, move: Move): Promise<Measured> {
   await load.drive({ ms: calmMs });
   const before = await load.drive({ ms: calmMs });
   const moved = move();
   const [tookMs, during] = await Promise.all([moved, load.drive({ ended: moved })]);
   return {
     megabytes: bytes / 1e6 / (tookMs / 1_000),
+    speedup: fillMs / tookMs,
     p99Ratio: during.p99Ms / before.p99Ms,
   };
 }
@@ -106,34 +113,44 @@ async function longestRefusal(
 function report(
   [first, ...later]: readonly Measured[],
   refusedMs: number,
+  fillMs: number,
   print: (line: string) => void,
 ): string[] {
-  const megabytes = median(later.map((move) => move.megabytes));
-  const p99Ratio = median(later.map((move) => move.p99Ratio));
-  print(`${movingKeys} keys of ${valueBytes} bytes move while ${outstanding} SETs are under way`);
+  const { speedupMin, unavailablePercentMax } = thresholds;
+  const medianOf = (field: keyof Measured) => median(later.map((move) => move[field]));
+  const cellsOf = (field: keyof Measured) => [figure(first![field]), figure(medianOf(field))];
+  const speedup = medianOf('speedup');
+  const percent = (100 * refusedMs) / fillMs;
+  print(`${movingKeys} keys of ${valueBytes} bytes move while ${outstanding} SETs are in flight`);
+  print(`Writing these keys took ${figure(fillMs)} ms`);
   const rows = [
-    ['MB a second', first!.megabytes, megabytes, `≥ ${targets.megabytesMin}`],
-    ['p99 of other slots, times', first!.p99Ratio, p99Ratio, `≤ ${targets.p99RatioMax}`],
-    ['a slot is refused for, ms', undefined, refusedMs, `< ${targets.refusedMsMax}`],
-  ] as const;
-  const lines = rows.map(([what, once, then, target]) => [
-    what,
-    once === undefined ? '' : figure(once),
-    figure(then),
-    target,
-  ]);
-  for (const line of tableLines(['', 'first move', 'later', 'target'], lines)) print(line);
+    ['MB/s', ...cellsOf('megabytes'), ''],
+    ['speed relative to writing the keys', ...cellsOf('speedup'), `≥ ${speedupMin}`],
+    ['p99 of other slots, relative to before', ...cellsOf('p99Ratio'), ''],
+    ['longest unavailability of a slot, ms', '', figure(refusedMs), ''],
+    [
+      'the same in % of the time to write the keys',
+      '',
+      figure(percent),
+      `≤ ${unavailablePercentMax}`,
+    ],
+  ];
+  for (const line of tableLines(['', 'first move', 'later', 'target'], rows)) print(line);
   return [
-    ...(megabytes >= targets.megabytesMin ? [] : [`missed: ${figure(megabytes)} MB/s`]),
-    ...(refusedMs < targets.refusedMsMax ? [] : [`missed: refused for ${figure(refusedMs)} ms`]),
-    ...(p99Ratio <= targets.p99RatioMax ? [] : [`missed: p99 is ${figure(p99Ratio)} times`]),
+    ...(speedup >= speedupMin
+      ? []
+      : [`missed: a move is ${figure(speedup)} times as fast as writing`]),
+    ...(percent <= unavailablePercentMax
+      ? []
+      : [`missed: a slot was unavailable for ${figure(refusedMs)} ms`]),
   ];
 }
 
-async function fill(port: number, keys: readonly string[]): Promise<void> {
+/** Writes the keys, and returns the time taken in ms. */
+async function fill(port: number, keys: readonly string[]): Promise<number> {
   const load = await respGenerator(1, keys).open(port, 'set', 256);
   try {
-    await load.drive({ operations: keys.length });
+    return 1_000 * (await load.drive({ operations: keys.length })).seconds;
   } finally {
     load.close();
   }

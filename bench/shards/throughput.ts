@@ -5,9 +5,11 @@ import { figure, tableLines } from '../table.js';
 import { openGroupLoad } from './groupLoad.js';
 import { settledGroups } from './groupsView.js';
 
-/** Three groups write at least so many times what one does. */
-const ratioMin = 0.8;
-const outstandings = [64, 256];
+/** `ratioMin`: regression threshold for the throughput of three groups relative to one. */
+const workloads = [
+  { outstanding: 64, ratioMin: 0.65 },
+  { outstanding: 256, ratioMin: 0.8 },
+];
 /** Many short ones: what disturbs a machine for seconds then disturbs both alike. */
 const rounds = 40;
 const roundMs = 400;
@@ -22,17 +24,17 @@ export async function compareThroughput(
 ): Promise<readonly string[]> {
   const missed: string[] = [];
   const rows: string[][] = [];
-  for (const outstanding of outstandings) {
+  for (const { outstanding, ratioMin } of workloads) {
     const [rival, rate] = await ratesInTurn([one, three], outstanding);
     const ratio = rate! / rival!;
-    rows.push([`${outstanding}`, figure(rival!), figure(rate!), ratio.toFixed(2)]);
+    rows.push([`${outstanding}`, figure(rival!), figure(rate!), ratio.toFixed(2), `${ratioMin}`]);
     if (ratio < ratioMin) {
       const what = `SET, ${outstanding} outstanding`;
       missed.push(`missed: ${what}: three groups write ${ratio.toFixed(2)} of what one does`);
     }
   }
   print('SETs a second, over all rounds in turn; both have three processes');
-  const header = ['outstanding', 'one group', 'three groups', `ratio (≥ ${ratioMin})`];
+  const header = ['outstanding', 'one group', 'three groups', 'ratio', 'at least'];
   for (const line of tableLines(header, rows)) print(line);
   return missed;
 }

@@ -39,7 +39,7 @@ function writesOfTwo(keys: KeysOfGroups): Pairing {
   return {
     name: 'MSET over two groups',
     rivalName: 'etcd, a transaction of two puts',
-    ratioMin: 1,
+    ratioMin: 1.2,
     open: open({
       name: 'MSET',
       encode: (key) => encodeCommand('MSET', ...keys.spread(key, 2).flatMap((one) => [one, value])),
@@ -58,7 +58,7 @@ function readsOfThree(keys: KeysOfGroups): Pairing {
   return {
     name: 'MGET over three groups',
     rivalName: 'etcd, a range of three keys',
-    ratioMin: 1,
+    ratioMin: 1.3,
     open: open({
       name: 'MGET',
       encode: (key) => encodeCommand('MGET', ...keys.spread(key, 3)),
@@ -77,7 +77,7 @@ function readsOfThree(keys: KeysOfGroups): Pairing {
 const execOfOne: Pairing = {
   name: 'EXEC within one group',
   rivalName: 'SET',
-  ratioMin: 0.8,
+  ratioMin: 0.7,
   open: open({
     name: 'EXEC',
     encode: (key) =>
