@@ -1,6 +1,6 @@
 /**
- * What one AppendEntries of one entry costs a follower, in machine and stepper; and what an idle
- * server holds.
+ * Measures the CPU time that a follower's machine and stepper spend on an AppendEntries with one
+ * entry.
  */
 
 import { firstEntry } from '../actors/founding.js';
@@ -14,10 +14,9 @@ import { median } from './percentile.js';
 const rounds = 5;
 const logLength = 5_000;
 const logs = 20;
-/** Microseconds. */
 const target = 5;
 
-/** Prints the figure; answers whether the target was met. */
+/** Prints the result, and returns whether the target was met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   measure(); // warm-up
   const cost = median(Array.from({ length: rounds }, measure));
@@ -28,8 +27,7 @@ export async function run(print: (line: string) => void): Promise<boolean> {
 }
 
 /**
- * Fresh logs now and then, as compaction would have it: a log of millions costs the collector, not
- * the protocol.
+ * Uses several short logs, as compaction would. One huge log would measure the garbage collector.
  */
 function measure(): number {
   let micros = 0;

@@ -1,7 +1,6 @@
 /**
- * The processes and folders of the bench: whatever happens to the bench (its end, an error,
- * Ctrl-C), no process that it started and no folder that it made stays behind. Only `kill -9` of
- * the bench itself is beyond this.
+ * Processes and temporary folders of the benchmarks. They are killed and removed when the benchmark
+ * exits, fails or is interrupted. Only SIGKILL of the benchmark itself leaves them behind.
  */
 import { mkdirSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -41,7 +40,7 @@ export function spawnRaftchart(
   return spawnNode([...nodeArgs, compiledMainPath, ...args], logPath);
 }
 
-/** A new folder under `data/` of the working directory, removed when the bench ends. */
+/** Creates a folder under `./data` that is removed when the benchmark exits. */
 export function makeBenchFolder(prefix = 'bench-'): string {
   watchForTheEnd();
   const parent = join(process.cwd(), 'data');
@@ -51,7 +50,7 @@ export function makeBenchFolder(prefix = 'bench-'): string {
   return folder;
 }
 
-/** Has a folder stay when the bench ends: somebody is to look at it. */
+/** Exempts a folder from removal, so that it can be inspected after a failure. */
 export function keepBenchFolder(folder: string): void {
   folders.delete(folder);
 }
@@ -65,7 +64,7 @@ function watchForTheEnd(): void {
   }
 }
 
-/** Synchronous, as all that is done while a process exits. */
+/** Must be synchronous, because it runs in an `exit` handler. */
 function removeAll(): void {
   for (const child of running) child.signal('SIGKILL');
   for (const folder of folders) {
@@ -74,11 +73,11 @@ function removeAll(): void {
   }
 }
 
-/** The parent folder may be somebody's: it goes only when nothing is in it. */
+/** Removes the parent folder only if it is empty, since it may hold the user's data. */
 function removeIfEmpty(folder: string): void {
   try {
     rmdirSync(folder);
   } catch {
-    // Not empty, or gone already: both are as it should be.
+    // The folder is not empty or does not exist.
   }
 }

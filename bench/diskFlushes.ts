@@ -1,9 +1,9 @@
-/** Counts, as Linux does, how often the disks were told to make durable what they hold. */
+/** Reads Linux's counters of disk flush requests. */
 import { readFileSync } from 'node:fs';
 
 /**
- * Flush requests of each disk since the machine was started (/proc/diskstats). Empty where they are
- * not counted.
+ * Returns the flush requests of each disk since boot. The map is empty if the kernel does not count
+ * them.
  */
 export function diskFlushes(): Map<string, number> {
   try {
@@ -13,7 +13,7 @@ export function diskFlushes(): Map<string, number> {
   }
 }
 
-/** Flush requests by disk in the text of /proc/diskstats; kernels before 5.5 do not count them. */
+/** Parses the flush counts from /proc/diskstats. Kernels before 5.5 do not report them. */
 export function flushesIn(diskstats: string): Map<string, number> {
   const flushes = new Map<string, number>();
   for (const line of diskstats.split('\n')) {
@@ -23,7 +23,7 @@ export function flushesIn(diskstats: string): Map<string, number> {
   return flushes;
 }
 
-/** How many flush requests the busiest disk had between two counts. */
+/** Returns the number of flush requests that the busiest disk received between two samples. */
 export function flushesBetween(
   before: ReadonlyMap<string, number>,
   after: ReadonlyMap<string, number>,

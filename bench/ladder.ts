@@ -1,7 +1,7 @@
 /**
- * Three servers in one process, in memory, empty commands: how many a second at 1, 64, 256 and
- * 1,024 outstanding. The same ladder is published for openraft (Rust, an M1 Max): 33 k, 912 k, 1.81
- * M and 3.0 M.
+ * Measures the throughput of empty commands on three in-memory servers in one process, with 1, 64,
+ * 256 and 1,024 outstanding. openraft publishes the same series (Rust, M1 Max): 33 k, 912 k, 1.81 M
+ * and 3.0 M per second.
  */
 
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
@@ -25,7 +25,7 @@ const counting: MakeStateMachine<Command, Uint8Array> = () => ({
   restore: () => {},
 });
 
-/** Prints the ladder. Its aims are aims: it always answers true. */
+/** Prints the results. The goals are informational, so it always returns true. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   print('Three servers in one process, in memory, empty commands, one core');
   for (const { outstanding, aim } of rungs) {
@@ -35,13 +35,14 @@ export async function run(print: (line: string) => void): Promise<boolean> {
     await cluster.stop();
     const text = rate.toLocaleString('en').padStart(9);
     print(
-      `  ${String(outstanding).padStart(5)} outstanding: ${text} a second (aim ${aim / 1_000} k)`,
+      `  ${String(outstanding).padStart(5)} outstanding: ${text} per second (goal ` +
+        `${aim / 1_000} k)`,
     );
   }
   return true;
 }
 
-/** A closed loop at the leader: each command that ends is followed by the next. */
+/** Runs a closed loop against the leader for `durationMs`, and returns commands per second. */
 async function climb(
   cluster: Cluster<Command, Uint8Array>,
   outstanding: number,

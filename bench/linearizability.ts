@@ -1,7 +1,7 @@
 /**
- * How fast histories are checked: 50 clients and 1,700 operations on a key-value store, the size of
- * the history that Porcupine is known for deciding within 0.15 s, on a store that works and on ones
- * that do not. Each is set against going through its operations once, in the order of their calls.
+ * Measures the linearizability checker on key-value histories of 50 clients and 1,700 operations,
+ * with and without defects. Porcupine checks a history of that size in 0.15 s. The baseline is one
+ * pass over the operations in call order.
  */
 import { checkLinearizable } from '../sim/linearizability/checkLinearizable.js';
 import { kv } from '../sim/linearizability/kv.js';
@@ -11,7 +11,7 @@ import { figure, tableLines } from './table.js';
 
 const rounds = 3;
 const seeds = [1, 2, 3, 4, 5];
-/** Three times what Porcupine takes, ms. */
+/** Three times Porcupine's time. */
 const targetMs = 450;
 
 interface Row {
@@ -30,11 +30,11 @@ const rows: readonly Row[] = [
   { name: 'with 3 keys', options: { ...size, keys: 3 } },
 ];
 
-/** Prints the table; answers whether the target was met. */
+/** Prints the table, and returns whether the target was met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   print(
-    'Linearizability: 50 clients, 1,700 operations on a key-value store; processor ms a history, ' +
-      `of ${seeds.length} histories each the median of ${rounds} rounds`,
+    'Linearizability: 50 clients, 1,700 operations on a key-value store; CPU ms per ' +
+      `history, for ${seeds.length} histories, each the median of ${rounds} rounds`,
   );
   let isMet = true;
   const cells = rows.map(({ name, options }) => {
@@ -46,7 +46,7 @@ export async function run(print: (line: string) => void): Promise<boolean> {
     const figures = [Math.min(...times), median(times), Math.max(...times), ratio];
     return [name, ...figures.map(figure), `${undecided}`];
   });
-  const header = ['', 'least', 'median', 'most', 'times one pass', 'undecided'];
+  const header = ['', 'min', 'median', 'max', 'times one pass', 'undecided'];
   for (const line of tableLines(header, cells)) print(`  ${line}`);
   print(`  target: each within ${targetMs} ms: ${isMet ? 'met' : 'MISSED'}`);
   return isMet;
@@ -73,7 +73,7 @@ function measure(options: KvHistoryOptions): Measured {
   return { ms: median(times), onePassMs: passesMs / passes, verdict };
 }
 
-/** By the processor's time, since other programs share this machine. */
+/** Measures CPU time, which is less sensitive to other load than wall time. */
 function processorMs(work: () => void): number {
   const before = process.cpuUsage();
   work();
@@ -81,12 +81,12 @@ function processorMs(work: () => void): number {
   return (user + system) / 1_000;
 }
 
-/** What no checker can go without: every operation once, on the state of its key. */
+/** The baseline: applies every operation once to the state of its key. */
 function goThrough(history: ReturnType<typeof kvHistory>): void {
   const states = new Map<string, string | null>();
   for (const { input } of history) {
     const next = kv.step(states.get(input.key) ?? null, input);
-    // A value is put together only when it is read.
+    // Forces V8 to flatten the concatenated string.
     if (next !== false && next !== null) next.charCodeAt(next.length - 1);
     if (next !== false) states.set(input.key, next);
   }

@@ -1,6 +1,6 @@
 /**
- * Runs the benchmarks: all, or those that are named as arguments. A number among the arguments is
- * the size of those that have one, for a quick try. A target that is missed makes it exit with 1.
+ * Runs the benchmarks named as arguments, or all of them. A numeric argument overrides the data
+ * size of benchmarks that have one. Exits with 1 if a target is missed.
  */
 import { run as appendEntries } from './appendEntries.js';
 import { run as cluster } from './cluster/cluster.js';
@@ -16,7 +16,7 @@ import { run as restart } from './size/restart.js';
 import { run as stackSize } from './size/stackSize.js';
 import { run as transactions } from './transactions/transactions.js';
 
-/** Prints its tables, and answers whether every target was met. Throws where it cannot tell. */
+/** Prints its tables, and returns whether every target was met. Throws if the measurement fails. */
 type Section = (print: (line: string) => void, size?: number) => Promise<boolean>;
 
 const sections: Readonly<Record<string, Section>> = {
@@ -41,7 +41,7 @@ async function main(given: readonly string[]): Promise<number> {
   const size = given.filter(isSize).map(Number).at(-1);
   const unknown = names.find((name) => !Object.hasOwn(sections, name));
   if (unknown !== undefined) {
-    print(`No benchmark is called ${unknown}: choose from ${Object.keys(sections).join(', ')}.`);
+    print(`Unknown benchmark ${unknown}: choose from ${Object.keys(sections).join(', ')}.`);
     return 1;
   }
   let exitCode = 0;

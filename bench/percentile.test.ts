@@ -7,21 +7,21 @@ describe('the median', () => {
     expect(median([3])).toBe(3);
   });
 
-  it('is the mean of the two in the middle of an even number', () => {
+  it('is the mean of the two middle values if the count is even', () => {
     expect(median([4, 1, 3, 2])).toBe(2.5);
   });
 
-  it('compares numbers as numbers', () => {
+  it('sorts numerically', () => {
     expect(median([10, 9, 100])).toBe(10);
   });
 
-  it('leaves what it was given as it was', () => {
+  it('does not modify its input', () => {
     const values = [3, 1, 2];
     median(values);
     expect(values).toEqual([3, 1, 2]);
   });
 
-  it('refuses to be the median of nothing', () => {
+  it('throws for empty input', () => {
     expect(() => median([])).toThrow(RangeError);
   });
 });
@@ -29,14 +29,14 @@ describe('the median', () => {
 describe('a percentile', () => {
   const oneToHundred = Array.from({ length: 100 }, (_, i) => i + 1);
 
-  it('is the smallest value that so many percent do not exceed', () => {
+  it('is the smallest value that the given percentage does not exceed', () => {
     expect(percentile(oneToHundred, 50)).toBe(50);
     expect(percentile(oneToHundred, 99)).toBe(99);
     expect(percentile(oneToHundred, 100)).toBe(100);
     expect(percentile([7, 8], 99)).toBe(8);
   });
 
-  it('of nothing is no number', () => {
+  it('is NaN for empty input', () => {
     expect(percentile([], 50)).toBeNaN();
   });
 });

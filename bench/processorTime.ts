@@ -1,34 +1,24 @@
-/**
- * What processes and the whole machine have used of the processors, as Linux counts it under /proc.
- */
+/** Reads CPU time and memory use from Linux's /proc. */
 import { readFileSync } from 'node:fs';
 
-/** Linux counts in hundredths of a second on every platform that Node runs on. */
+/** Linux reports CPU time in hundredths of a second on every platform that Node supports. */
 const ticksPerSecond = 100;
 
-/** Processor time (user and system, seconds) of all threads of these processes since they began. */
+/** Returns the total CPU time (user and system, all threads) of these processes, in seconds. */
 export function processorSeconds(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + secondsOf(readFileSync(`/proc/${pid}/stat`, 'utf8')), 0);
 }
 
-/** The same of the children of this process that have ended and were waited for. */
-export function endedChildrenSeconds(): number {
-  const fields = fieldsAfterName(readFileSync('/proc/self/stat', 'utf8'));
-  return (Number(fields[13]) + Number(fields[14])) / ticksPerSecond;
-}
-
 /**
- * User and system time in a line of /proc/<pid>/stat; a process may have any name, even with spaces
- * and brackets.
+ * Parses user plus system time from /proc/<pid>/stat. The process name may contain spaces and
+ * parentheses.
  */
 export function secondsOf(stat: string): number {
   const fields = fieldsAfterName(stat);
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }
 
-/**
- * Seconds during which the processors of this machine worked, all together, since it was started.
- */
+/** Returns the busy time of all CPUs since boot, in seconds. */
 export function machineSeconds(): number {
   const [user, nice, system, , , interrupts, softInterrupts] = readFileSync('/proc/stat', 'utf8')
     .split('\n', 1)[0]!
@@ -45,7 +35,7 @@ export function residentBytes(pid: number): number {
   return Number(line?.[1]) * 1024;
 }
 
-/** The third field of the line (the state) is the first here. */
+/** Returns the fields after the process name, starting with field 3 (the state). */
 function fieldsAfterName(stat: string): string[] {
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }

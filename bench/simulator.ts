@@ -1,6 +1,7 @@
 /**
- * How fast the simulator runs: five servers under load, with codec, log store and every law on; and
- * an idle cluster. An event is a message, a timer or a disk completion that is handed to a server.
+ * Measures the simulator's speed with five servers, idle and under load, with codec, log store and
+ * all invariant checks enabled. An event is a message, timer or disk completion delivered to a
+ * server.
  */
 import { fromReducer } from '../actors/applying/fromReducer.js';
 import { raftLaws } from '../properties/laws/raft/raftLaws.js';
@@ -11,7 +12,7 @@ import { median } from './percentile.js';
 const rounds = 5;
 const forMs = 60_000;
 const requestsPerSecond = 20;
-/** Events a second on one core. */
+/** On one core. */
 const target = 100_000;
 
 const sum = fromReducer({
@@ -19,21 +20,21 @@ const sum = fromReducer({
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 
-/** Prints the table; answers whether the target was met. */
+/** Prints the table, and returns whether the target was met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   const load: LoadItem<number>[] = [];
   for (let at = 600; at < forMs; at += 1_000 / requestsPerSecond) {
     load.push({ at, client: load.length % 5, command: load.length });
   }
-  print('Simulator: 5 servers, codec, log store and all laws on, one core');
+  print('Simulator: 5 servers, with codec, log store and all invariants, one core');
   measure(schedule(load)); // warm-up
   const busy = Array.from({ length: rounds }, () => measure(schedule(load)));
   const idle = Array.from({ length: rounds }, () => measure(schedule([])));
   const rate = median(busy.map((m) => m.eventsPerSecond));
-  report(print, `${requestsPerSecond} requests a virtual second`, busy);
+  report(print, `${requestsPerSecond} requests per virtual second`, busy);
   report(print, 'idle', idle);
   const isMet = rate >= target;
-  print(`  target: ${target / 1_000} k events a second under load: ${isMet ? 'met' : 'MISSED'}`);
+  print(`  target: ${target / 1_000} k events per second under load: ${isMet ? 'met' : 'MISSED'}`);
   return isMet;
 }
 
@@ -46,20 +47,19 @@ interface Measured {
   readonly timesRealTime: number;
 }
 
-/** By the processor's time, since other programs share this machine. */
+/** Measures CPU time, which is less sensitive to other load than wall time. */
 function measure(of: Schedule<number>): Measured {
   const before = process.cpuUsage();
   const result = simulate({ schedule: of, seed: 1, stateMachine: sum, laws: raftLaws });
   const { user, system } = process.cpuUsage(before);
   const seconds = (user + system) / 1e6;
-  if (!result.ok) throw new Error(`a law broke: ${JSON.stringify(result.violations)}`);
+  if (!result.ok)
+    throw new Error(`an invariant was violated: ${JSON.stringify(result.violations)}`);
   return { eventsPerSecond: result.events / seconds, timesRealTime: forMs / 1_000 / seconds };
 }
 
 function report(print: (line: string) => void, what: string, measured: readonly Measured[]): void {
   const rate = Math.round(median(measured.map((m) => m.eventsPerSecond)));
   const times = Math.round(median(measured.map((m) => m.timesRealTime)));
-  print(
-    `  ${what}: ${rate.toLocaleString('en')} events a processor second, ${times} times real time`,
-  );
+  print(`  ${what}: ${rate.toLocaleString('en')} events per CPU second, ${times} times real time`);
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { figure, tableLines } from './table.js';
 
 describe('a table', () => {
-  it('puts words to the left and numbers to the right', () => {
+  it('aligns text left and numbers right', () => {
     expect(
       tableLines(
         ['system', 'operations/s'],
@@ -20,8 +20,8 @@ describe('a table', () => {
   });
 });
 
-describe('a figure', () => {
-  it('has three digits where it is small, and its thousands apart where it is large', () => {
+describe('a formatted number', () => {
+  it('has three digits if it is small, and thousands separators if it is large', () => {
     expect(figure(0.82345)).toBe('0.823');
     expect(figure(9.3)).toBe('9.30');
     expect(figure(123.4)).toBe('123');
@@ -29,7 +29,7 @@ describe('a figure', () => {
     expect(figure(1_234_567.8)).toBe('1 234 568');
   });
 
-  it('is a dash where there is none', () => {
+  it('is a dash if it is not finite', () => {
     expect(figure(Number.NaN)).toBe('-');
     expect(figure(Number.POSITIVE_INFINITY)).toBe('-');
   });

@@ -1,6 +1,6 @@
-/** Tables as lines of text: the first column to the left, numbers to the right. */
+/** Formats text tables, with text aligned left and numbers aligned right. */
 
-/** Lines of equal width; `header` and every row have the same number of cells. */
+/** Returns the lines of a table. Every row must have as many cells as `header`. */
 export function tableLines(
   header: readonly string[],
   rows: readonly (readonly string[])[],
@@ -15,7 +15,10 @@ export function tableLines(
   return [line(header), rule, ...rows.map(line)].map((text) => text.trimEnd());
 }
 
-/** Three significant digits or a whole number, whichever says more; thousands apart. */
+/**
+ * Formats with three significant digits below 100, and otherwise as an integer with thousands
+ * separators.
+ */
 export function figure(value: number): string {
   if (!Number.isFinite(value)) return '-';
   if (value < 100) return value.toPrecision(3);

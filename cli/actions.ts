@@ -1,4 +1,4 @@
-/** What the commands of `raftchart` do, by their names. */
+/** The interface between the command-line parser and the implementations of the commands. */
 
 import type { MembersChange } from '../actors/membersFormat.js';
 import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
@@ -20,7 +20,7 @@ import type { MergeOptions } from './simulator/merge.js';
 import type { ReplayOptions } from './simulator/replay.js';
 import type { SimulateOptions } from './simulator/simulate.js';
 
-/** Given to the program, so that commands and their help can be read and tried alone. */
+/** Injected into the parser, so that it can be loaded and tested without the implementations. */
 export interface Actions {
   start(options: StartOptions): Promise<void>;
   init(options: InitOptions): Promise<void>;

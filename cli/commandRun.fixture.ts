@@ -1,6 +1,4 @@
-/**
- * What the tests of the command line build on: commands as processes, in folders of their own.
- */
+/** Runs CLI commands as processes in temporary folders, for end-to-end tests. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -10,7 +8,7 @@ import { patienceMs } from '../properties/support/eventually.js';
 import { ManagedProcess } from './managedProcess.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-/** What is compiled: tests of processes build it before they begin. */
+/** The compiled CLI, which the end-to-end tests build before they start. */
 export const mainPath = path.join(root, 'dist', 'cli', 'main.js');
 
 /** Returns this process's environment without the variables that the test runner sets. */
@@ -37,7 +35,7 @@ export class CommandRun extends ManagedProcess {
   }
 }
 
-/** Runs commands in a new folder; `remove` leaves none of them, and nothing of the folder. */
+/** Runs commands in a temporary folder. `remove` kills them all and deletes the folder. */
 export class Workplace {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
   readonly #runs: CommandRun[] = [];
@@ -50,7 +48,7 @@ export class Workplace {
     return this.#begun(new CommandRun(this.folder, words, [process.execPath, script]));
   }
 
-  /** A line as a shell has it. */
+  /** Runs a shell command line. */
   runLine(line: string, env: NodeJS.ProcessEnv): CommandRun {
     return this.#begun(new CommandRun(this.folder, [line], ['sh', '-c'], env));
   }

@@ -11,8 +11,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-describe('a file that a command is given', () => {
-  it('is read whole, up to its limit', () => {
+describe('an input file', () => {
+  it('is read completely, up to the size limit', () => {
     const path = join(folder, 'text');
     writeFileSync(path, 'häuser');
     expect(inputText(path)).toBe('häuser');
@@ -23,33 +23,33 @@ describe('a file that a command is given', () => {
   });
 
   it.each<[string, readonly number[], BufferEncoding]>([
-    ['UTF-8 with a mark', [0xef, 0xbb, 0xbf], 'utf8'],
-    ['UTF-16 with a mark', [0xff, 0xfe], 'utf16le'],
-    ['UTF-16 without one', [], 'utf16le'],
-  ])('is read where it is %s', (_, mark, encoding) => {
+    ['UTF-8 with a BOM', [0xef, 0xbb, 0xbf], 'utf8'],
+    ['UTF-16 with a BOM', [0xff, 0xfe], 'utf16le'],
+    ['UTF-16 without a BOM', [], 'utf16le'],
+  ])('is decoded from %s', (_, mark, encoding) => {
     const path = join(folder, 'text');
     writeFileSync(path, Buffer.from([...mark, ...Buffer.from('{"a":"ä"}', encoding)]));
     expect(inputText(path)).toBe('{"a":"ä"}');
   });
 
-  it('is refused where it is in another encoding, with the remedy', () => {
+  it('is rejected with advice if it has another encoding', () => {
     const path = join(folder, 'text');
     writeFileSync(path, 'h\u00e4user', 'latin1');
     expect(() => inputText(path)).toThrow('no text in UTF-8 or UTF-16; save it as one of them');
   });
 
-  it('is refused beyond it, too, where nobody knows its size', () => {
+  it('is rejected beyond the limit even if its size is unknown', () => {
     expect(() => inputText('/dev/zero', 3_000_000)).toThrow('it has more than 3000000 bytes');
   });
 
-  it('is standard input by the name of -', () => {
+  it('named - is standard input', () => {
     expect(inputName('-')).toBe('standard input');
     expect(inputName('a')).toBe('a');
   });
 });
 
-describe('what is found bad in it', () => {
-  it('is refused with exit code 2, and where the form is documented', () => {
+describe('a parse error', () => {
+  it('gives exit code 2, and points to the documentation of the format', () => {
     const refusal = {
       name: 'Refusal',
       exitCode: 2,
@@ -61,7 +61,7 @@ describe('what is found bad in it', () => {
     expect(() => understood(bad)).toThrow(expect.objectContaining(refusal));
   });
 
-  it('is not mixed up with faults of the program', () => {
+  it('is distinguished from a bug in the program', () => {
     const broken = () => {
       throw new RangeError('ours');
     };

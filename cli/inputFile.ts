@@ -1,23 +1,22 @@
-/** Files that people hand to a command: read whole, or refused in one line. */
+/** Reads the input files of commands, and turns read and parse errors into one-line messages. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { likelyEncoding } from '../actors/textEncoding.js';
 import { BadInput } from '../sim/format/parseJson.js';
 import { Refusal } from './refusal.js';
 import { verdictCodes } from './simulator/campaignReport.js';
 
-/** Larger files are refused unless a command takes more, bytes: 16 MiB. */
+/** The default size limit: 16 MiB. */
 const usualBytesMax = 16 * 1_024 * 1_024;
-/** Files are read in pieces of so many bytes, */
 const pieceBytes = 1_048_576;
-/** and where nothing is there yet, they are looked at again after so many ms. */
+/** Delay before a read from an empty non-blocking pipe is retried. */
 const emptyPipeMs = 10;
 
-/** How a file is called in messages; `-` is standard input. */
+/** Returns a file's name for messages. `-` is standard input. */
 export function inputName(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
 
-/** The text of a file; `-` is standard input. Throws a {@link Refusal} of exit code 2. */
+/** Reads a text file, or standard input for `-`. Throws a {@link Refusal} with exit code 2. */
 export function inputText(file: string, bytesMax = usualBytesMax): string {
   const refused = (why: string, cause?: unknown) =>
     new Refusal(`${inputName(file)}: ${why}`, { exitCode: verdictCodes.badInput, cause });
@@ -37,7 +36,7 @@ export function inputText(file: string, bytesMax = usualBytesMax): string {
   }
 }
 
-/** What `read` makes of an input; what it finds bad is refused with exit code 2. */
+/** Calls `parse`, and converts a `BadInput` into a {@link Refusal} with exit code 2. */
 export function understood<T>(read: () => T): T {
   try {
     return read();
@@ -50,7 +49,7 @@ export function understood<T>(read: () => T): T {
   }
 }
 
-/** All of it; undefined if that is more than `bytesMax`, which its size may say beforehand. */
+/** Reads the whole file. Returns undefined if it is larger than `bytesMax`. */
 function bytesOf(file: string, bytesMax: number): Uint8Array | undefined {
   const handle = file === '-' ? 0 : openSync(file, 'r');
   try {
@@ -69,13 +68,13 @@ function bytesOf(file: string, bytesMax: number): Uint8Array | undefined {
   }
 }
 
-/** How many bytes there were; 0 at the end. */
+/** Returns the number of bytes read, or 0 at the end of the file. */
 function readPiece(handle: number, piece: Uint8Array): number {
   for (;;) {
     try {
       return readSync(handle, piece);
     } catch (error) {
-      // A pipe may say that nothing is there yet, instead of waiting for it.
+      // A non-blocking pipe returns EAGAIN instead of waiting for data.
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, emptyPipeMs);
     }

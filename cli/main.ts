@@ -1,6 +1,4 @@
-/**
- * The command line: runs the program with the arguments of this process, and decides its exit code.
- */
+/** Entry point of the CLI: runs the command in this process's arguments, and sets the exit code. */
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { CommanderError } from 'commander';
@@ -11,7 +9,7 @@ import { Refusal } from './refusal.js';
 
 const exitCode = { failed: 1, badUsage: 2 } as const;
 
-/** Each is loaded when it is asked for: a server has no use for the simulator. */
+/** Commands are loaded lazily, so that a server does not load the simulator, for example. */
 const actions: Actions = {
   start: async (options) => (await import('./cluster/startCluster.js')).startCluster(options),
   init: async (options) => (await import('./cluster/init.js')).init(options),
@@ -38,12 +36,12 @@ const actions: Actions = {
   mapreduce: async (order) => (await import('./mapReduce/mapReduce.js')).mapReduce(order),
   diagram: async (what, options) => {
     await (await import('./diagram/diagram.js')).diagram(what, options).catch(failed);
-    // A module of somebody else may have begun what never ends.
+    // The user's module may have started timers or sockets that would keep the process alive.
     process.exit();
   },
 };
 
-/** Of the package: this file is compiled to dist/cli. */
+/** Reads the package version. The path is relative to dist/cli. */
 function version(): string {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
   return (JSON.parse(text) as { version: string }).version;
@@ -51,7 +49,7 @@ function version(): string {
 
 function failed(error: unknown): void {
   if (error instanceof CommanderError) {
-    // It has printed what there is to say; --help and --version are errors of code 0.
+    // Commander has already printed its message. --help and --version throw with exit code 0.
     process.exitCode = error.exitCode === 0 ? 0 : exitCode.badUsage;
     return;
   }
@@ -62,11 +60,15 @@ function failed(error: unknown): void {
     return;
   }
   const { message, stack = '' } = error instanceof Error ? error : new Error(String(error));
-  // The line that says what it is comes last: it is the one that `start` shows of a server.
-  console.error(`${stack}\nraftchart: a fault of its own, please report it: ${message}`);
+  // The summary comes last, because `start` shows only the last line of a failed server as the
+  // reason.
+  console.error(`${stack}\nraftchart: internal error, please report it: ${message}`);
 }
 
-/** What a module of somebody else has thrown where nobody caught it is no fault of this program. */
+/**
+ * Returns the error as a `Refusal`, unless it is a bug in this program. Uncaught errors from a
+ * user's module are not.
+ */
 function refusalOf(error: unknown): Refusal | undefined {
   if (error instanceof Refusal) return error;
   const foreign = placed(error);
@@ -74,7 +76,7 @@ function refusalOf(error: unknown): Refusal | undefined {
 }
 
 function main(): void {
-  // Whoever read the output may have gone; a server goes on all the same.
+  // Ignores EPIPE: a server must keep running after the reader of its output has exited.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   process.on('uncaughtException', (error) => {
     failed(error);
@@ -82,7 +84,7 @@ function main(): void {
   });
   let isOver = false;
   process.on('beforeExit', () => {
-    if (!isOver) failed(new Refusal('it ends too early: a module awaits what never comes'));
+    if (!isOver) failed(new Refusal('exiting early: a module awaits a promise that never settles'));
     isOver = true;
   });
   const running = program(version(), actions).parseAsync().catch(failed);

@@ -19,13 +19,13 @@ import {
   shardValue,
 } from './optionValues.js';
 
-describe('the values of options', () => {
-  it.each(['127.0.0.1:7001', 'localhost:1', '[::1]:65535'])('takes %s for an address', (text) => {
+describe('option parsers', () => {
+  it.each(['127.0.0.1:7001', 'localhost:1', '[::1]:65535'])('accept %s as an address', (text) => {
     expect(addressText(addressValue(text))).toBe(text);
   });
 
   it.each(['', '7001', 'host', 'host:', 'host:0', 'host:65536', 'a b:1', '::1:7001'])(
-    'refuses %j as an address',
+    'reject %j as an address',
     (text) => {
       expect(() => addressValue(text)).toThrow(InvalidArgumentError);
     },
@@ -38,18 +38,18 @@ describe('the values of options', () => {
     ['1GB', 1_073_741_824],
     ['5k', 5_000],
     ['64b', 64],
-  ])('takes %s for a size in memory', (text, bytes) => {
+  ])('accept %s as a memory size', (text, bytes) => {
     expect(memorySizeValue(text)).toBe(bytes);
   });
 
   it.each(['', 'mb', '-1', '1.5gb', '1 gb', '1tb', '1bb', '999999999999999gb'])(
-    'refuses %j as a size in memory',
+    'reject %j as a memory size',
     (text) => {
       expect(() => memorySizeValue(text)).toThrow(InvalidArgumentError);
     },
   );
 
-  it('takes addresses with commas between them', () => {
+  it('accept comma-separated addresses', () => {
     const addresses = addressesValue('127.0.0.1:7001,[::1]:7002');
     expect(addresses).toEqual([
       { host: '127.0.0.1', port: 7001 },
@@ -57,7 +57,7 @@ describe('the values of options', () => {
     ]);
   });
 
-  it('takes servers as id=address with commas between them', () => {
+  it('accept comma-separated id=address pairs as servers', () => {
     expect(serversValue('s1=127.0.0.1:7101,s2=[::1]:7102')).toEqual({
       s1: '127.0.0.1:7101',
       s2: '[::1]:7102',
@@ -65,43 +65,43 @@ describe('the values of options', () => {
   });
 
   it.each(['', 's1', 's1=', '=h:1', 's1=h:1,', 's1=h:1,s1=h:2', 's 1=h:1'])(
-    'refuses %j as servers',
+    'reject %j as servers',
     (text) => {
       expect(() => serversValue(text)).toThrow(InvalidArgumentError);
     },
   );
 
-  it('says that an address among the servers wants a name', () => {
+  it('explain that each server address needs an id', () => {
     expect(() => serversValue('127.0.0.1:7101')).toThrow('Name each server: s1=127.0.0.1:7101.');
   });
 
-  it('takes a folder that has a name', () => {
+  it('reject an empty folder name', () => {
     expect(folderValue('./data')).toBe('./data');
     for (const text of ['', ' ']) expect(() => folderValue(text)).toThrow('Name a folder.');
   });
 
-  it('takes a name that can stand in a path and in a line, and no other', () => {
+  it('accept only names that are safe in a path and in a log line', () => {
     expect(serverIdValue('s-1_a.B')).toBe('s-1_a.B');
     for (const text of ['', '.', '../s1', 'a/b', '-s', 'a\nb', 's'.repeat(65)]) {
       expect(() => serverIdValue(text), text).toThrow(InvalidArgumentError);
     }
   });
 
-  it('takes only a base port above which there is room for every other port', () => {
+  it('accept only a base port that leaves room for all other ports', () => {
     expect(basePortValue('7001')).toBe(7001);
-    // 65,427 + 8 + 100 = 65,535: the ninth server's port for the other servers.
+    // 65,427 + 8 + 100 = 65,535, the Raft port of the ninth server.
     expect(basePortValue('65427')).toBe(65_427);
     for (const text of ['0', '65428', '-1', '7001.5', '0x10', 'all', '']) {
       expect(() => basePortValue(text), text).toThrow('Give a whole number from 1 to 65427.');
     }
   });
 
-  it('takes one to nine servers', () => {
+  it('accept one to nine servers', () => {
     expect([serverCountValue('1'), serverCountValue('9')]).toEqual([1, 9]);
     for (const text of ['0', '10']) expect(() => serverCountValue(text)).toThrow('from 1 to 9');
   });
 
-  it('takes times that make sense', () => {
+  it('accept timeouts within their ranges', () => {
     expect([drainMsValue('0'), drainMsValue('600000')]).toEqual([0, 600_000]);
     expect([electionTimeoutMsValue('40'), electionTimeoutMsValue('60000')]).toEqual([40, 60_000]);
     for (const text of ['39', '60001', '1s']) {
@@ -111,7 +111,7 @@ describe('the values of options', () => {
 });
 
 describe('kinds of faults', () => {
-  it('are named by themselves, or by their row in the catalogue', () => {
+  it('are given by name, or by their row in the catalogue', () => {
     expect(faultKindsValue('crash,N8,isolate')).toEqual(['crash', 'isolate', 'flap']);
     expect(() => faultKindsValue('rain')).toThrow('"rain" is no kind of fault');
     expect(() => faultKindsValue('X1')).toThrow('"X1" is no kind of fault');
@@ -128,7 +128,7 @@ describe('a part of a campaign', () => {
 });
 
 describe('a seed from the clock', () => {
-  it('can be given back, whatever the time', () => {
+  it('is a valid --seed at any time', () => {
     for (const nowMs of [0, 999_999_999, 1_000_000_000, 2 ** 30 - 1, 1_800_000_000_000]) {
       const seed = clockSeed(nowMs);
       expect(seedValue(String(seed)), `${nowMs}`).toBe(seed);

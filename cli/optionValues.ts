@@ -1,5 +1,6 @@
 /**
- * Reads the values of options as people type them; what cannot be read is bad usage, and said so.
+ * Parsers for option values. Each throws an InvalidArgumentError, which Commander reports as a
+ * usage error.
  */
 import { InvalidArgumentError } from 'commander';
 import { isEncoding } from '../actors/textEncoding.js';
@@ -12,28 +13,28 @@ import { catalogue } from '../sim/faults/catalogue.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import { faults } from '../sim/faults/faults.js';
 
-/** `start` makes so many servers at most; more would only slow each other down on one machine. */
+/** Maximum number of servers of `start`. More would only slow each other down on one machine. */
 export const serversMax = 9;
-/** A process has servers of so many groups at most: it has one thread for all of them. */
+/** Maximum number of groups per process, since they share one thread. */
 export const hostedGroupsMax = 8;
-/** The ports between servers lie so far above those of their Redis clients. */
+/** In `start`, a server's Raft port is its Redis port plus this offset. */
 export const raftPortOffset = 100;
 
 const serverIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/u;
 
-/** `host:port`. */
+/** Parses `host:port`. */
 export function addressValue(text: string): Address {
   const address = parseAddress(text);
   if (address !== undefined && address.port > 0) return address;
   throw new InvalidArgumentError('Write an address as host:port, for example 127.0.0.1:7001.');
 }
 
-/** Addresses with commas between them. */
+/** Parses comma-separated addresses. */
 export function addressesValue(text: string): readonly Address[] {
   return text.split(',').map(addressValue);
 }
 
-/** `s1=host:port,s2=host:port`: addresses by server id. */
+/** Parses `s1=host:port,s2=host:port` into addresses by server id. */
 export function serversValue(text: string): Readonly<Record<ServerId, string>> {
   const servers = new Map<ServerId, string>();
   for (const part of text.split(',')) {
@@ -50,8 +51,8 @@ export function serversValue(text: string): Readonly<Record<ServerId, string>> {
 }
 
 /**
- * A server id, or the name of a cluster: letters, digits, and after the first also `.`, `_` and
- * `-`; 64 at most.
+ * Validates a server id or cluster name: up to 64 letters, digits, `.`, `_` and `-`, starting with
+ * a letter or digit.
  */
 export function serverIdValue(text: string): string {
   if (serverIdPattern.test(text)) return text;
@@ -60,78 +61,78 @@ export function serverIdValue(text: string): string {
   );
 }
 
-/** The name of a cluster, or of one of its further groups: `main`, `main/2`. */
+/** Validates the name of a cluster or of one of its groups: `main`, `main/2`. */
 export function groupValue(text: string): string {
   serverIdValue(firstGroup(text));
   return text;
 }
 
-/** Where data is kept; nothing would mean the current folder, which nobody has named. */
+/** Rejects an empty path, which would silently mean the current folder. */
 export function folderValue(text: string): string {
   if (text.trim() !== '') return text;
   throw new InvalidArgumentError('Name a folder.');
 }
 
-/** The first of the ports that `start` uses; each of its servers needs two. */
+/** Parses the first port of `start`, leaving room for the Redis and Raft ports of all servers. */
 export function basePortValue(text: string): number {
   const portMax = 65_535 - raftPortOffset - serversMax + 1;
   return wholeNumber(text, 1, portMax);
 }
 
-/** How many servers `start` runs. */
+/** Parses the number of servers of `start`. */
 export function serverCountValue(text: string): number {
   return wholeNumber(text, 1, serversMax);
 }
 
-/** Among how many groups `start` and `init` divide the keys; each needs a port of each server. */
+/** Parses the number of groups of `start` and `init`. */
 export function groupCountValue(text: string): number {
   return wholeNumber(text, 1, hostedGroupsMax);
 }
 
-/** How many servers are explored. */
+/** Parses the number of servers of `explore`. */
 export function exploredServersValue(text: string): number {
   return wholeNumber(text, 1, serversExploredMax);
 }
 
-/** How long `serve` waits for its clients when it stops, ms. */
+/** Parses how long a stopping server waits for its clients. */
 export function drainMsValue(text: string): number {
   return wholeNumber(text, 0, 600_000);
 }
 
-/** The shortest election timeout, ms. */
+/** Parses the minimum election timeout. */
 export function electionTimeoutMsValue(text: string): number {
   return wholeNumber(text, 40, 60_000);
 }
 
-/** A count of runs, lines, states or the like. */
+/** Parses a positive count, such as of runs or states. */
 export function countValue(text: string): number {
   return wholeNumber(text, 1, 999_999_999);
 }
 
-/** How many worker processes. */
+/** Parses the number of worker processes. */
 export function workersValue(text: string): number {
   return wholeNumber(text, 1, workersMax);
 }
 
-/** At most so many, or none. */
+/** Parses an upper bound, which may be 0. */
 export function boundValue(text: string): number {
   return wholeNumber(text, 0, 999_999_999);
 }
 
-/** There are so many seeds: of nine digits. */
+/** Seeds have at most nine digits. */
 const seeds = 1_000_000_000;
 
-/** What chance is drawn from. */
+/** Parses a random seed. */
 export function seedValue(text: string): number {
   return wholeNumber(text, 0, seeds - 1);
 }
 
-/** A seed for whoever gives none: one that can be given the next time. */
+/** Derives a default seed from the clock. It is always valid for `--seed`. */
 export function clockSeed(nowMs = Date.now()): number {
   return nowMs % seeds;
 }
 
-/** In Redis's words: `k` is 1,000, and `kb` 1,024. */
+/** Redis's units: `k` is 1,000 and `kb` is 1,024. */
 const sizeUnits: Readonly<Record<string, number>> = {
   '': 1,
   b: 1,
@@ -143,7 +144,7 @@ const sizeUnits: Readonly<Record<string, number>> = {
   gb: 1024 ** 3,
 };
 
-/** A size in memory as Redis's settings have it: `100mb`, `1gb`, or bytes. */
+/** Parses a memory size in Redis's notation: `100mb`, `1gb`, or plain bytes. */
 export function memorySizeValue(text: string): number {
   const [, count = '', unit = ''] = /^(\d{1,15})([bkmg]?b?)$/iu.exec(text) ?? [];
   const bytes = Number(count) * (sizeUnits[unit.toLowerCase()] ?? Number.NaN);
@@ -151,14 +152,14 @@ export function memorySizeValue(text: string): number {
   throw new InvalidArgumentError('Write a size as 100mb or 1gb; 0 is no limit.');
 }
 
-/** A number above 0, such as of minutes. */
+/** Parses a positive decimal number, such as of minutes. */
 export function amountValue(text: string): number {
   const amount = /^\d{1,9}(\.\d{1,6})?$/u.test(text) ? Number(text) : Number.NaN;
   if (amount > 0) return amount;
   throw new InvalidArgumentError('Give a number above 0.');
 }
 
-/** Sizes of simulated clusters: `3`, or `1..7`. */
+/** Parses the sizes of simulated clusters: `3` or `1..7`. */
 export function clusterSizesValue(text: string): readonly number[] {
   const [, from = '', to = from] = /^([1-7])(?:\.\.([1-7]))?$/u.exec(text) ?? [];
   const sizes = Array.from({ length: 7 }, (_, at) => at + 1);
@@ -167,7 +168,7 @@ export function clusterSizesValue(text: string): readonly number[] {
   throw new InvalidArgumentError('Give a size from 1 to 7, or a range such as 3..5.');
 }
 
-/** Kinds of faults, or rows of their catalogue (N1 and so on), with commas between them. */
+/** Parses comma-separated fault kinds, or rows of the fault catalogue such as N1. */
 export function faultKindsValue(text: string): readonly FaultKind[] {
   return [...new Set(text.split(',').flatMap(kindsNamed))];
 }
@@ -180,7 +181,7 @@ function kindsNamed(name: string): readonly FaultKind[] {
   throw new InvalidArgumentError(`"${name}" is no kind of fault. The kinds are ${known}.`);
 }
 
-/** `i/n`: the ith of n parts, from 0 on. */
+/** Parses `i/n`: part i of n, counted from 0. */
 export function shardValue(text: string): { readonly index: number; readonly of: number } {
   const [, index = '', of = ''] = /^(\d{1,6})\/(\d{1,6})$/u.exec(text) ?? [];
   if (of !== '' && Number(index) < Number(of)) return { index: Number(index), of: Number(of) };
@@ -193,19 +194,19 @@ function wholeNumber(text: string, min: number, max: number): number {
   throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
 }
 
-/** An address as it is written, IPv6 in brackets. */
+/** Formats an address, with an IPv6 host in brackets. */
 export function addressText({ host, port }: Address): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`;
 }
 
-/** What separates fields of a line; `\t` is a tab, as shells hand it on. */
+/** Parses a field separator. The two characters `\t` stand for a tab. */
 export function separatorValue(text: string): string {
   const separator = text.replaceAll(String.raw`\t`, '\t');
   if (separator !== '' && !/[\r\n]/u.test(separator)) return separator;
   throw new InvalidArgumentError(String.raw`Give at least one character, and no line end: '\t'.`);
 }
 
-/** An encoding by any of its names. */
+/** Validates the name of a text encoding. */
 export function encodingValue(text: string): string {
   if (isEncoding(text)) return text;
   throw new InvalidArgumentError('Give an encoding such as latin1, windows-1252 or shift_jis.');

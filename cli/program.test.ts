@@ -2,7 +2,7 @@ import { CommanderError } from 'commander';
 import { describe, expect, it } from 'vitest';
 import { type Actions, program } from './program.js';
 
-/** What the program would have done, and what it printed. */
+/** Parses `args` with stub actions, and returns the action called, its arguments and the output. */
 async function run(...words: string[]) {
   const done: unknown[][] = [];
   let printed = '';
@@ -37,7 +37,7 @@ describe('the program', () => {
     expect(given).toEqual([{ data: './data', port: 7001, servers: 3, cluster: 'main' }]);
   });
 
-  it('serves as the server that it is told to be', async () => {
+  it('passes the identity and addresses of a server to serve', async () => {
     const own =
       'serve --id s1 --servers s1=h:1,s2=h:2 --data d --bootstrap --cluster c --password p';
     const addresses = '--redis 0.0.0.0:6379 --listen 0.0.0.0:1';
@@ -67,7 +67,7 @@ describe('the program', () => {
     expect((await serve('--help')).printed).toMatch(/--found +alias of --bootstrap/u);
   });
 
-  it('serves as a new server of a running cluster, or as its folder has it', async () => {
+  it('serves as a joining server, or with the members stored in the folder', async () => {
     const own = 'serve --id s4 --data d';
     const more = '--join h:1,h:2 --listen 0.0.0.0:3 --address h:3';
     const { given } = await run(...own.split(' '), ...more.split(' '));
@@ -80,7 +80,7 @@ describe('the program', () => {
     expect((await run(...own.split(' '))).given?.[0]).not.toHaveProperty('servers');
   });
 
-  it('serves with TLS, a token and other times', async () => {
+  it('passes TLS files, a token and timeouts to serve', async () => {
     const own = 'serve --id s1 --servers s1=h:1 --data d --tls-ca a --tls-cert b --tls-key c';
     const more = '--tls-client-ca d --client-token-file e --drain-ms 0 --election-timeout-ms 1000';
     const { given } = await run(...own.split(' '), ...more.split(' '));
@@ -99,7 +99,7 @@ describe('the program', () => {
     });
   });
 
-  it('founds, hands over and takes snapshots where it is told', async () => {
+  it('parses init, transfer, snapshot and status', async () => {
     const own = 'init --id s1 --servers s1=h:1 --data d --cluster c';
     expect(await run(...own.split(' '))).toMatchObject({
       action: 'init',
@@ -114,13 +114,13 @@ describe('the program', () => {
     expect(status.given).toEqual([{ json: true, watch: true, connect }]);
   });
 
-  it('recovers a folder, and accepts a loss only where it is told to', async () => {
+  it('accepts a loss in recover only with --accept-loss', async () => {
     expect(await run('recover', '--data', 'd')).toMatchObject({ given: [{ data: 'd' }] });
     const { given } = await run('recover', '--data', 'd', '--accept-loss', '--json');
     expect(given).toEqual([{ data: 'd', acceptLoss: true, json: true }]);
   });
 
-  it('shows members, and makes one change of what is told of them', async () => {
+  it('lists members, and turns each member command into one change', async () => {
     const connect = [{ host: 'h', port: 1 }];
     const changes: readonly (readonly [string, unknown])[] = [
       ['add s4=h:4', { add: { s4: 'h:4' } }],
@@ -136,7 +136,7 @@ describe('the program', () => {
     expect([action, given]).toEqual(['listMembers', [{ json: true, connect }]]);
   });
 
-  it('starts and creates servers of several groups', async () => {
+  it('starts and bootstraps servers with several groups', async () => {
     expect((await run('start', '--groups', '3')).given?.[0]).toMatchObject({ groups: 3 });
     const own = 'init --id s1 --servers s1=h:1 --data d --groups 2 --cluster main'.split(' ');
     expect((await run(...own)).given?.[0]).toMatchObject({ groups: 2 });
@@ -161,7 +161,7 @@ describe('the program', () => {
     expect([action, given]).toEqual(['showShards', [{ json: true, connect }]]);
   });
 
-  it('gets, sets and asks at the usual addresses, or where it is told', async () => {
+  it('connects to the default addresses unless --connect is given', async () => {
     expect((await run('get', 'k')).given).toEqual(['k', { connect: usualAddress }]);
     const connect = { host: '::1', port: 1 };
     const { given } = await run('set', 'k', 'v', '--connect', '[::1]:1');
@@ -181,7 +181,7 @@ describe('the program', () => {
     [['serve', '--id', 's1', '--data', 'd', '--join', 'h:1'], '--join needs --listen'],
     [
       'serve --id s1 --data d --join h:1 --listen 0.0.0.0:1'.split(' '),
-      'others cannot reach it at 0.0.0.0:1: give --address, too',
+      'other servers cannot connect to 0.0.0.0:1: add --address',
     ],
     [
       'serve --id s1 --data d --join h:1 --servers s1=h:1'.split(' '),
@@ -213,7 +213,7 @@ describe('the program', () => {
     [['replay', 'f', '--guards'], '--guards is for the trace: give --json'],
     [['get'], "missing required argument 'key'"],
     [['get', 'a', 'b'], 'too many arguments'],
-  ])('does nothing for %j, and says why in its own name', async (words, reason) => {
+  ])('rejects %j with a reason prefixed by its name', async (words, reason) => {
     const { action, printed, exitCode } = await run(...words);
     expect(action).toBeUndefined();
     expect(printed).toContain(reason);
@@ -236,18 +236,18 @@ describe('the program', () => {
     ['shards', 'add'],
     ['get'],
     ['set'],
-  ])('explains itself: %s --help', async (...command) => {
+  ])('prints help for %s --help', async (...command) => {
     const { printed, exitCode } = await run(...command, '--help');
     expect(printed).toContain(`Usage: raftchart ${command.join(' ')}`.trimEnd());
     expect(printed).not.toContain('supervised');
     expect(exitCode).toBe(0);
   });
 
-  it('says which version it is', async () => {
+  it('prints its version', async () => {
     expect(await run('--version')).toMatchObject({ printed: '1.2.3\n', exitCode: 0 });
   });
 
-  it('keeps the password out of sight where the environment has it', async () => {
+  it('does not show a password from the environment in the help', async () => {
     process.env['RAFTCHART_PASSWORD'] = 'secret';
     try {
       expect((await run('get', 'k')).given?.[1]).toMatchObject({ password: 'secret' });

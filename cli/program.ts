@@ -1,6 +1,6 @@
 /**
- * The commands and options of `raftchart`, and their help. What they do is given, so that they can
- * be read alone.
+ * Defines the commands, options and help of `raftchart`. The implementations are injected as
+ * `Actions`.
  */
 import { Command, Option } from 'commander';
 import type { Actions } from './actions.js';
@@ -44,24 +44,25 @@ import { addSimulating } from './simulator/simulatingCommands.js';
 export type { Actions } from './actions.js';
 
 const exitCodes =
-  'Exit codes: 0 success, 1 refused, failed or a law broke, 2 wrong usage or input, 3 undecided.';
+  'Exit codes: 0 success, 1 failure or violated invariant, 2 wrong usage or input, 3 ' +
+  'undecided.';
 
-/** Where `start` lets its servers take Redis clients, unless it is told otherwise. */
+/** The Redis addresses that `start` uses by default. */
 const usualAddress = '127.0.0.1:7001';
 const usualAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 
-/** The program. It throws a CommanderError instead of ending the process. */
+/** Builds the parser. It throws a CommanderError instead of exiting the process. */
 export function program(version: string, actions: Actions): Command {
   const raftchart = new Command('raftchart')
     .description(
       'A replicated key-value store for Redis clients, and a simulator for its Raft protocol.',
     )
     .version(version, '--version', 'print the version')
-    .helpCommand('help [command]', 'explain a command')
-    .helpOption('-h, --help', 'print this')
+    .helpCommand('help [command]', 'show the help of a command')
+    .helpOption('show this help', 'print this')
     .addHelpText('after', `\n${exitCodes}`)
     .exitOverride()
-    // Commands copy what is set here, so it comes before them.
+    // Subcommands inherit these settings, so they must be set first.
     .configureOutput({
       outputError: (text, write) => write(text.replace(/^error: /u, 'raftchart: ')),
     });
@@ -93,22 +94,22 @@ function addStart(raftchart: Command, actions: Actions): void {
     .option('--servers <number>', `number of servers, up to ${serversMax}`, serverCountValue, 3)
     .option(
       '--groups <number>',
-      'divide the keys among so many groups of servers, each on ports 10 above those before; ' +
-        'default: as the data has them, or 1',
+      'number of Raft groups that share the keys, each on ports 10 above the previous; ' +
+        'default: as in the existing data, or 1',
       groupCountValue,
     )
     .option('--cluster <name>', 'name of the cluster', serverIdValue, 'main')
     .addOption(redisCluster())
-    .addOption(maxMemory('memory for the data of each server'))
+    .addOption(maxMemory('memory limit for the data of each server'))
     .addOption(password('password for Redis clients (AUTH)'))
     .action((options: StartOptions) => actions.start(options));
 }
 
 const redisCluster = () =>
-  new Option('--redis-cluster', 'treat Redis clients as Redis Cluster does: all must know slots');
+  new Option('--redis-cluster', 'behave like Redis Cluster: clients must be cluster-aware');
 
 function addInit(raftchart: Command, actions: Actions): void {
-  const description = 'create one server of a new cluster, without starting it';
+  const description = 'bootstrap one server of a new cluster, without starting it';
   namingServers(serverCommand(raftchart, 'init', description))
     .addOption(hostingGroups())
     .action((options: InitOptions, command: Command) => {
@@ -121,23 +122,23 @@ function addServe(raftchart: Command, actions: Actions): void {
   const serve = serverCommand(raftchart, 'serve', 'run one server of a cluster in this process')
     .option(
       '--servers <list>',
-      'all servers: s1=host:port,s2=...; default: as its data has them, which alone counts once ' +
-        'members have changed',
+      'all servers: s1=host:port,s2=...; default: as stored in the data folder, which ' +
+        'takes precedence once the members have changed',
       serversValue,
     )
     .addOption(usual('--redis <address>', 'address for Redis clients', addressValue, usualAddress))
     .option(
       '--listen <address>',
-      'listen here for the other servers, if not at its own address',
+      'address to listen on for other servers; default: its address in --servers',
       addressValue,
     )
     .addOption(redisCluster())
     .addOption(password('password for Redis clients (AUTH)'))
     .option(
       '--redis-without-password',
-      'take Redis clients from other machines without a password: they have full control',
+      'accept Redis clients from other machines without a password: they have full control',
     )
-    .addOption(maxMemory('memory for the data'))
+    .addOption(maxMemory('memory limit for the data'))
     .option(
       '--drain-ms <ms>',
       'when stopping, wait up to this long for Redis clients',
@@ -158,55 +159,51 @@ function addServe(raftchart: Command, actions: Actions): void {
   });
 }
 
-/** Adds how a server comes to its data. */
+/** Adds the options for a server's first start: bootstrapping or joining. */
 function beginning(serve: Command): Command {
   return addBootstrapOption(serve)
     .addOption(hostingGroups('with --bootstrap: '))
     .addOption(
-      new Option('--join <addresses>', 'join the running cluster of these servers, as a new one')
+      new Option('--join <addresses>', 'join the running cluster of these servers as a new server')
         .argParser(addressesValue)
         .conflicts(['bootstrap', 'servers']),
     )
     .option(
       '--address <address>',
-      'with --join: where the others reach this server, if not at --listen',
+      'with --join: the address advertised to other servers; default: --listen',
       addressValue,
     );
 }
 
-/** Ends the command with an error where a server is to begin, and others could not find it. */
+/** Fails with a usage error if the bootstrap or join options are incomplete. */
 function assertReachable(options: ServeOptions, command: Command): void {
   const { bootstrap, servers, join, address, listen, groups } = options;
   if (!bootstrap && groups !== undefined) command.error('error: --groups needs --bootstrap');
   if (bootstrap && servers === undefined) command.error('error: --bootstrap needs --servers');
   if (join === undefined || address !== undefined) return;
   if (listen === undefined)
-    command.error('error: --join needs --listen, its address for the others');
+    command.error('error: --join needs --listen, the address for other servers');
   if (!['0.0.0.0', '::'].includes(listen.host)) return;
-  command.error(`error: others cannot reach it at ${addressText(listen)}: give --address, too`);
+  command.error(`error: other servers cannot connect to ${addressText(listen)}: add --address`);
 }
 
 function addOperating(raftchart: Command, actions: Actions): void {
   const operating = (name: string, description: string): Command =>
     reaching(raftchart.command(name).description(description));
   operating('status', 'show the state of each server')
-    .option('--json', 'print one JSON document (with --watch: one for each line)')
+    .option('--json', 'print one JSON document (with --watch: one per line)')
     .option('--watch', 'repeat every second, until Ctrl-C')
     .action((options: StatusOptions) => actions.status(options));
-  operating('transfer', 'hand leadership over to another server')
+  operating('transfer', 'transfer leadership to another server')
     .option('--to <id>', 'the new leader; default: the server with the longest log', serverIdValue)
-    .option(
-      '--group <name>',
-      'leader of which group, such as main/2; default: the first',
-      groupValue,
-    )
+    .option('--group <name>', 'the group, such as main/2; default: the first', groupValue)
     .action((options: TransferOptions) => actions.transfer(options));
   operating('snapshot', 'make the servers write a snapshot of their state now').action(
     (options: ServersOptions) => actions.snapshot(options),
   );
 }
 
-/** Adds the options of a command that asks all servers. */
+/** Adds the options of a command that queries all servers. */
 function reaching(command: Command): Command {
   const where = 'Redis addresses of the servers';
   return command
@@ -217,9 +214,13 @@ function reaching(command: Command): Command {
 function addRecover(raftchart: Command, actions: Actions): void {
   raftchart
     .command('recover')
-    .description('after the loss of a majority: let one server go on alone')
-    .requiredOption('--data <folder>', 'folder of the server that is left, stopped', folderValue)
-    .option('--accept-loss', 'do it; without this, only say what is there and what is lost')
+    .description('after the loss of a majority: make one server the only member')
+    .requiredOption(
+      '--data <folder>',
+      'folder of the surviving server, which must be stopped',
+      folderValue,
+    )
+    .option('--accept-loss', 'perform the recovery; without this, only report what would be lost')
     .option('--json', 'print one JSON document')
     .action((options: RecoverOptions) => actions.recover(options));
 }
@@ -241,14 +242,14 @@ function addKeyCommands(raftchart: Command, actions: Actions): void {
   );
 }
 
-/** Of a server that is created. */
+/** Returns the `--groups` option for a server that is being bootstrapped. */
 function hostingGroups(when = ''): Option {
-  const ports = 'each further one uses a port 10 above the one before';
-  const text = `${when}make it a server of so many groups, which divide the keys; ${ports}`;
+  const ports = 'each additional group uses a port 10 above the previous one';
+  const text = `${when}number of Raft groups that share the keys; ${ports}`;
   return new Option('--groups <number>', text).argParser(groupCountValue);
 }
 
-/** An option whose help shows its default as a person would type it. */
+/** Returns an option whose help shows the default as it would be typed. */
 function usual(
   flags: string,
   text: string,
@@ -259,7 +260,7 @@ function usual(
 }
 
 function maxMemory(what: string): Option {
-  const rest = 'beyond it writes are refused; 0: no limit; default: from the memory there is';
+  const rest = 'writes beyond it are rejected; 0: no limit; default: based on available memory';
   return new Option('--maxmemory <size>', `${what}, such as 1gb; ${rest}`).argParser(
     memorySizeValue,
   );

@@ -1,12 +1,11 @@
 #!/usr/bin/env node
 /**
- * The command `raftchart`. In an installed package it runs what was shipped; in a checkout, which
- * has sources, it brings `dist` up to date first, so that nobody ever runs what the sources no
- * longer say.
+ * Launcher of the `raftchart` command. In a source checkout it first rebuilds `dist`, so that stale
+ * code never runs. In an installed package it runs the shipped code.
  */
 import { existsSync } from 'node:fs';
 
-/** Some package managers install a repository whole: with its sources, but not with a compiler. */
+/** Some package managers install a repository with its sources but without a compiler. */
 const isInstalled = import.meta.url.includes('/node_modules/');
 
 async function run() {

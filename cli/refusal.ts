@@ -1,21 +1,19 @@
-/**
- * What a person is told when the command line cannot do what was asked: one line, and an exit code.
- */
+/** User-facing errors of the CLI: a one-line message and an exit code. */
 import { oneLine } from '../actors/oneLine.js';
 
-/** Longer reasons are cut; the longest of our own has a path or two in it. */
+/** Longer messages are truncated. The CLI's own messages contain at most a few paths. */
 const lengthMax = 1000;
 
 interface RefusalOptions extends ErrorOptions {
-  /** 1 */
+  /** Default: 1. */
   readonly exitCode?: number;
 }
 
-/** A fault of the world, not of the program: it is told without a stack. */
+/** An expected error, as opposed to a bug. It is printed without a stack trace. */
 export class Refusal extends Error {
   readonly exitCode: number;
 
-  /** `line` says what is wrong, where, and what to do. */
+  /** `line` should state what is wrong, where, and how to fix it. */
   constructor(line: string, { exitCode = 1, ...options }: RefusalOptions = {}) {
     super(oneLine(line, lengthMax), options);
     this.name = 'Refusal';
@@ -23,7 +21,7 @@ export class Refusal extends Error {
   }
 }
 
-/** Options that programs and commands share have names of two kinds. */
+/** Maps the option names in library errors to the corresponding CLI flags. */
 const optionNames = {
   plainTextBeyondLoopback: '--plain-text-beyond-loopback',
   noPasswordBeyondLoopback: '--redis-without-password',
@@ -36,7 +34,7 @@ function asTyped(line: string): string {
   return Object.entries(optionNames).reduce(typed, line);
 }
 
-/** Makes a refusal of an error that came as an answer: what those say is meant for people. */
+/** Rethrows a library error, whose message is meant for users, as a {@link Refusal}. */
 export function refuse(error: unknown): never {
   const line = error instanceof Error ? error.message : String(error);
   throw new Refusal(asTyped(line), { cause: error });

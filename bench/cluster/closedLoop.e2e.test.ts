@@ -30,7 +30,10 @@ async function open(generator: Generator, port: number, outstanding: number): Pr
   return load;
 }
 
-/** Answers every SET with `answer`, in its own turn of the event loop, so that requests gather. */
+/**
+ * A fake Redis that replies to every SET with `reply`, one event-loop tick later so that requests
+ * accumulate.
+ */
 function redis(answer: string, onRequests: (count: number) => void = () => {}): Promise<number> {
   const requestBytes = encodeCommand('SET', keyName(0), value).length;
   return listen(
@@ -48,7 +51,7 @@ function redis(answer: string, onRequests: (count: number) => void = () => {}): 
 }
 
 describe('a closed loop in the Redis protocol', () => {
-  it('does as many operations as it was told, and never more than wanted at once', async () => {
+  it('sends the requested number of operations, within the outstanding limit', async () => {
     let requests = 0;
     let together = 0;
     const port = await redis('+OK\r\n', (count) => {
@@ -61,7 +64,7 @@ describe('a closed loop in the Redis protocol', () => {
     expect(together).toBe(8);
   });
 
-  it('shares what is outstanding among its connections', async () => {
+  it('divides the outstanding requests among its connections', async () => {
     let together = 0;
     const port = await redis('+OK\r\n', (count) => {
       together = Math.max(together, count);
@@ -71,19 +74,21 @@ describe('a closed loop in the Redis protocol', () => {
     expect({ accepted, together }).toEqual({ accepted: 64, together: 1 });
   });
 
-  it('fails where an operation is refused, and quotes the reply', async () => {
+  it('fails on an error reply, and quotes it', async () => {
     const load = await open(respGenerator(1), await redis('-ERR full\r\n'), 2);
     await expect(load.drive({ operations: 10 })).rejects.toThrow('ERR full');
   });
 
-  it('fails where the server hangs up', async () => {
+  it('fails if the server closes the connection', async () => {
     const port = await listen(createServer((socket) => socket.once('data', () => socket.end())));
     const load = await open(respGenerator(1), port, 2);
-    await expect(load.drive({ operations: 10 })).rejects.toThrow('hung up');
+    await expect(load.drive({ operations: 10 })).rejects.toThrow('closed the connection');
   });
 });
 
-/** An HTTP/2 server of someone else's making; `message` is its answer, an empty one a refusal. */
+/**
+ * A gRPC server built on `node:http2` that responds with `message`. An empty message means failure.
+ */
 function grpc(message: Buffer, onCall: (path: string, request: Buffer) => void): Promise<number> {
   const server = createHttp2Server();
   server.on('stream', (stream, headers) => {
@@ -100,7 +105,7 @@ function grpc(message: Buffer, onCall: (path: string, request: Buffer) => void):
 }
 
 describe('a closed loop of gRPC calls', () => {
-  it('is understood by an HTTP/2 server, call by call', async () => {
+  it('sends calls that an HTTP/2 server understands', async () => {
     const paths = new Set<string>();
     const requests = new Set<string>();
     let calls = 0;
@@ -111,7 +116,7 @@ describe('a closed loop of gRPC calls', () => {
     });
     const load = await open(grpcGenerator(2), port, 8);
     expect((await load.drive({ operations: 500 })).operations).toBe(500);
-    // Each connection begins with a call of its own, which is not counted.
+    // Each connection starts with one extra call, which is not counted.
     expect(calls).toBe(502);
     expect([...paths]).toEqual(['/etcdserverpb.KV/Put']);
     expect(requests).toContain(Buffer.from(putRequest(keyName(0), value)).toString('hex'));
@@ -124,9 +129,9 @@ describe('a closed loop of gRPC calls', () => {
     expect(accepted).toBe(64);
   });
 
-  it('fails where a call ends without a message', async () => {
+  it('fails if a call ends without a message', async () => {
     const port = await grpc(Buffer.alloc(0), () => {});
     const load = await open(grpcGenerator(1), port, 2);
-    await expect(load.drive({ operations: 10 })).rejects.toThrow('etcd refused a set');
+    await expect(load.drive({ operations: 10 })).rejects.toThrow('etcd rejected a set');
   });
 });

@@ -1,29 +1,28 @@
 /**
- * The closed loop over sockets: each answer makes room for the next request, so that as many
- * operations as wanted are on their way at any time. What arrives together is answered by one
- * write.
+ * A closed-loop load generator over TCP: each response triggers the next request, so a fixed number
+ * of operations is always in flight. Requests triggered by one read are sent in one write.
  */
 import { connect, type Socket } from 'node:net';
 import { percentile } from '../percentile.js';
 import { type Drive, type Load, type Stop, silenceMsMax } from './load.js';
 
-/** What one connection's protocol adds to the loop; times are in ms. */
+/** The protocol-specific part of one connection. Times are in ms. */
 export interface LoadProtocol {
-  /** What to send before the first request, if anything. */
+  /** Bytes to send before the first request. */
   readonly greeting?: Uint8Array;
   /**
-   * Bytes of up to `count` requests that begin now, and how many they are. Must not be changed
-   * afterwards.
+   * Encodes up to `count` requests that start now, and returns how many it encoded. The bytes must
+   * not be modified afterwards.
    */
   requests(count: number, nowMs: number): { bytes: Uint8Array; count: number };
   /**
-   * Reports when each request that `chunk` answers began, and answers what the protocol has to say
-   * by itself. Throws where an operation was refused. `chunk` is overwritten afterwards.
+   * Calls `onResponse` with the start time of each request that `chunk` completes, and returns any
+   * control frames to send. Throws if an operation failed. `chunk` is overwritten afterwards.
    */
   receive(chunk: Uint8Array, answered: (beganMs: number) => void): Uint8Array | undefined;
 }
 
-/** Opens `connections` to `port` of this machine, and shares `outstanding` among them. */
+/** Opens `connections` to a loopback port, and divides `outstanding` evenly among them. */
 export async function openClosedLoop(
   port: number,
   connections: number,
@@ -52,7 +51,7 @@ interface Connection {
   readonly share: number;
 }
 
-/** A drive that is under way. */
+/** The state of a run in progress. */
 interface Running {
   stopAtMs: number;
   readonly operationsMax: number;
@@ -71,8 +70,7 @@ class ClosedLoop implements Load {
 
   connect(port: number, protocol: LoadProtocol, share: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      // A buffer of our own, used again for all that arrives: Node would make a new one for every
-      // read.
+      // Reuses one receive buffer; Node would allocate a new one for every read.
       const onread = {
         buffer: new Uint8Array(receiveBytes),
         callback: (length: number, buffer: Uint8Array) => {
@@ -85,7 +83,9 @@ class ClosedLoop implements Load {
       this.#connections.push(connection);
       socket.once('error', reject);
       socket.on('error', ({ message }) => this.#fail(new Error(`port ${port}: ${message}`)));
-      socket.on('close', () => this.#fail(new Error(`port ${port}: the server hung up`)));
+      socket.on('close', () =>
+        this.#fail(new Error(`port ${port}: the server closed the connection`)),
+      );
       socket.once('connect', () => {
         if (protocol.greeting !== undefined) socket.write(protocol.greeting);
         resolve();
@@ -158,7 +158,7 @@ class ClosedLoop implements Load {
       running.done(undefined);
   }
 
-  /** Begins up to `count` operations, unless it is time to stop. */
+  /** Sends up to `count` requests, unless the run is ending. */
   #begin(connection: Connection, count: number): void {
     const running = this.#running;
     const nowMs = performance.now();
@@ -174,7 +174,7 @@ class ClosedLoop implements Load {
 
   #watch(): void {
     const silentMs = performance.now() - this.#heardAtMs;
-    if (silentMs > silenceMsMax) this.#fail(new Error(`no answer within ${silenceMsMax} ms`));
+    if (silentMs > silenceMsMax) this.#fail(new Error(`no response within ${silenceMsMax} ms`));
   }
 
   #fail(error: Error): void {

@@ -25,12 +25,12 @@ const targets: readonly Target[] = [
   { kind: 'get', connections: 1, outstanding: 1, ratioMin: 1.2 },
 ];
 const idleMegabytesMax = 120;
-/** From so many processors in use by others on, a ratio may be theirs as much as ours. */
+/** If other processes use more cores than this, the ratios are unreliable. */
 const otherCoresMax = 0.3;
 
 /**
- * Answers whether every target was met, after a line for each that was not. Throws when a contender
- * is not durable, or fails an operation.
+ * Prints each missed target, and returns whether all were met. Throws if a system is not durable or
+ * an operation fails.
  */
 export async function run(print: Print): Promise<boolean> {
   if (process.platform !== 'linux') {
@@ -54,7 +54,9 @@ export async function run(print: Print): Promise<boolean> {
   return missed.length === 0;
 }
 
-/** Runs all of it, and answers a line for each target that `subject` misses against `rival`. */
+/**
+ * Runs all workloads, and returns a line for each target that `subject` misses against `baseline`.
+ */
 export async function compare(
   subject: Contender,
   rival: Contender,
@@ -74,9 +76,7 @@ export async function compare(
     }
     printRatios(subject, rival, ratios, print);
     if (otherCores > otherCoresMax) {
-      print(
-        `Others used ${figure(otherCores)} processors meanwhile: repeat it on a quiet machine.`,
-      );
+      print(`Other processes used ${figure(otherCores)} cores: repeat on a quiet machine.`);
     }
     const missed = ratios.flatMap((ratio) => ratio.missed ?? []);
     if (Math.max(...megabytes) < idleMegabytesMax) return missed;
@@ -86,10 +86,7 @@ export async function compare(
   }
 }
 
-/**
- * Starts a contender, shows that it is durable, and writes every key once. Answers what it costs
- * when idle.
- */
+/** Starts a contender, checks its durability and writes every key once. Returns its idle cost. */
 async function prepare(contender: Contender, folder: string, print: Print): Promise<IdleCost> {
   await contender.cluster.startAll({ bootstrap: true });
   const idle = await idleCost(contender);

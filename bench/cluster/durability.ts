@@ -1,7 +1,7 @@
 /**
- * Shows that a contender makes acknowledged writes durable, before anything is timed: whoever
- * answers before the disk does would win every comparison. Each check prints what it saw, and
- * throws where it saw too little.
+ * Checks that a contender makes acknowledged writes durable, before anything is timed. A system
+ * that acknowledges before fsync would win every comparison. Each check prints its evidence and
+ * throws if it is insufficient.
  */
 
 import { diskFlushes, flushesBetween } from '../diskFlushes.js';
@@ -13,16 +13,16 @@ import { value } from './workload.js';
 type Print = (line: string) => void;
 
 const majority = 2;
-/** Writes, one after another, whose syncs are counted. */
+/** Number of sequential writes whose syncs are traced. */
 const countedWrites = 200;
-/** How long the servers are written to before they are killed. */
+/** Duration of writing before the servers are killed. */
 const untilKillMs = 1000;
-/** Not to write without end where the kill comes late. */
+/** Bounds the writes in case the kill is delayed. */
 const killedWritesMax = 10_000;
 
 /**
- * One write after another: each must see, between request and answer, a sync on a majority of the
- * servers. Where strace cannot tell, the disk must have seen at least one flush a write.
+ * Checks that a majority of the servers syncs between each write's request and its response.
+ * Without strace, checks that the disk received at least one flush per write.
  */
 export async function showSyncs(contender: Contender, folder: string, print: Print): Promise<void> {
   const trace = await traceSyncs(contender.cluster.pids, folder);
@@ -34,9 +34,9 @@ export async function showSyncs(contender: Contender, folder: string, print: Pri
     const synced = syncedWrites(writes, syncs, majority);
     const counts = syncs.map((own) => own.length).join(', ');
     print(
-      `${contender.name}: ${synced} of ${writes.length} acknowledged writes were synced on a ` +
-        `majority before the answer (strace; syncs of the servers: ${counts}; ` +
-        `flushes of the busiest disk: ${flushes})`,
+      `${contender.name}: ${synced} of ${writes.length} acknowledged writes were synced ` +
+        `on a majority before the response (strace; syncs per server: ${counts}; flushes of ` +
+        `the busiest disk: ${flushes})`,
     );
     demand(
       synced === writes.length,
@@ -49,13 +49,12 @@ export async function showSyncs(contender: Contender, folder: string, print: Pri
     );
     demand(flushes >= writes.length, `${contender.name}: fewer flushes than acknowledged writes`);
   } else {
-    print(`${contender.name}: syncs not counted: neither strace nor /proc/diskstats tells of them`);
+    print(`${contender.name}: syncs not counted: neither strace nor /proc/diskstats is available`);
   }
 }
 
 /**
- * `kill -9` of all three in the middle of writing; what was acknowledged must be there after a
- * restart.
+ * Kills all servers during writes, and checks that every acknowledged write survives the restart.
  */
 export async function showKill(contender: Contender, print: Print): Promise<void> {
   const { cluster } = contender;

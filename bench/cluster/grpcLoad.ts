@@ -1,7 +1,4 @@
-/**
- * Load on etcd's KV service: gRPC calls whose frames are made beforehand, several calls to a
- * connection.
- */
+/** Load generator for etcd's KV service: pre-encoded gRPC calls, multiplexed on each connection. */
 import { type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { concatenate, putRequest, rangeRequest } from './grpcMessage.js';
 import {
@@ -26,7 +23,7 @@ export interface GrpcOperation {
   readonly name: string;
   readonly method: 'Put' | 'Range' | 'Txn';
   encode(key: string): Uint8Array;
-  /** An answer that is shorter does not have what was asked for. */
+  /** A shorter response does not contain the requested data. */
   readonly answerBytesMin: number;
 }
 
@@ -41,7 +38,7 @@ const operations: Readonly<Record<Kind, GrpcOperation>> = {
 };
 
 /**
- * At most `connections` at once, each with its share of what is outstanding as streams of its own.
+ * Returns a generator that divides the outstanding calls among up to `connections` TCP connections.
  */
 export function grpcGenerator(connections: number): Generator {
   return {
@@ -63,14 +60,11 @@ export function openGrpcLoad(
   return openClosedLoop(port, connections, outstanding, protocol);
 }
 
-/**
- * What we let the server send before it must wait for a window update; renewed when half of it is
- * used.
- */
+/** The flow-control window granted to the server. It is replenished when half is used. */
 const receiveWindowBytes = 2 ** 30;
-/** RFC 9113, section 6.9.2: what we may send before the server's first window update. */
+/** The initial send window (RFC 9113, section 6.9.2). */
 const sendWindowBytes = 65_535;
-/** More calls than this are never between the oldest unanswered call and the newest. */
+/** Size of the per-call ring buffers: an upper bound on the span of calls in flight. */
 const callsMax = 2 ** 16;
 const openingStreamId = 1;
 const headerBlockBytes = repeatedHeaderBlock().length;
@@ -90,8 +84,8 @@ class GrpcProtocol implements LoadProtocol {
   constructor(port: number, operation: GrpcOperation, block: RequestBlock) {
     this.#operation = operation;
     this.#block = block;
-    // The first call puts its header lines into the table that all later calls refer to; nobody
-    // waits for it.
+    // The first call adds its headers to the HPACK dynamic table, which later calls refer to. Its
+    // response is ignored.
     const path = `/etcdserverpb.KV/${operation.method}`;
     const headers = firstHeaderBlock(path, `127.0.0.1:${port}`);
     const message = operation.encode(keyName(0));
@@ -139,13 +133,13 @@ class GrpcProtocol implements LoadProtocol {
   }
 
   /**
-   * A call that failed ends without a message; its status is in compressed headers, which are not
-   * read here.
+   * A failed call ends without a message. Its status is in compressed headers, which are not
+   * decoded here.
    */
   #end(id: number, answered: (beganMs: number) => void): void {
     if (id === openingStreamId) return;
     const slot = slotOf(id);
-    if (this.#hasMessage[slot] === 0) throw new Error(`etcd refused a ${this.#operation.name}`);
+    if (this.#hasMessage[slot] === 0) throw new Error(`etcd rejected a ${this.#operation.name}`);
     answered(this.#beganMs[slot]!);
   }
 

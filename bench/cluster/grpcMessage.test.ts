@@ -4,11 +4,11 @@ import { putAllRequest, putRequest, rangeRequest, rangeToRequest, varint } from 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 
 describe('a varint of protobuf', () => {
-  it('has seven bits a byte, the lowest first, and marks all bytes but the last', () => {
+  it('has seven bits per byte, lowest first, and a continuation bit on all but the last', () => {
     expect([...varint(0)]).toEqual([0]);
     expect([...varint(127)]).toEqual([127]);
     expect([...varint(128)]).toEqual([0x80, 1]);
-    // The number that protobuf's own guide takes for its example.
+    // The example from protobuf's encoding guide.
     expect([...varint(150)]).toEqual([0x96, 0x01]);
     expect([...varint(2 ** 31 - 1)]).toEqual([0xff, 0xff, 0xff, 0xff, 0x07]);
   });
@@ -25,7 +25,7 @@ describe("a message of etcd's KV service", () => {
     expect(hex(putRequest('k', 'x'.repeat(300)))).toBe(`${prefix}${key}${value}`);
   });
 
-  it('asks for one key, and says nothing of serializable: the read is linearizable', () => {
+  it('reads one key without setting serializable, so the read is linearizable', () => {
     const [prefix, key] = ['0000000005', '0a036b6579'];
     expect(hex(rangeRequest('key'))).toBe(`${prefix}${key}`);
   });
@@ -35,7 +35,7 @@ describe("a message of etcd's KV service", () => {
     expect(hex(putAllRequest(['k', 'l'], 'w'))).toBe(`0000000014${put('6b')}${put('6c')}`);
   });
 
-  it('asks for all keys from one up to another', () => {
+  it('reads a range of keys', () => {
     expect(hex(rangeToRequest('k', 'm'))).toBe('00000000060a016b12016d');
   });
 });

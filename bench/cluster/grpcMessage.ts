@@ -1,10 +1,7 @@
-/**
- * The few messages of etcd's KV service that the bench sends, as protobuf within gRPC's framing,
- * made by hand.
- */
+/** Encodes the few etcd KV requests that the benchmarks send, as protobuf in gRPC framing. */
 
 const encoder = new TextEncoder();
-/** Wire type 2 of protobuf: a length, then as many bytes. */
+/** Protobuf wire type 2: a length followed by that many bytes. */
 const lengthDelimited = 2;
 
 /** etcd's PutRequest: field 1 is the key, field 2 the value. */
@@ -12,26 +9,28 @@ export function putRequest(key: string, value: string): Uint8Array {
   return grpcMessage(put(key, value));
 }
 
-/** etcd's TxnRequest without a condition: field 2 is each operation, whose field 2 is a put. */
+/**
+ * etcd's TxnRequest without a condition: field 2 repeats the operations, and field 2 of each is a
+ * put.
+ */
 export function putAllRequest(keys: readonly string[], value: string): Uint8Array {
   const puts = keys.map((key) => messageField(2, messageField(2, put(key, value))));
   return grpcMessage(concatenate(puts));
 }
 
-/** etcd's RangeRequest for all keys from one up to another, which is left out. */
+/** etcd's RangeRequest for the keys in [key, end). */
 export function rangeToRequest(key: string, end: string): Uint8Array {
   return grpcMessage(concatenate([bytesField(1, key), bytesField(2, end)]));
 }
 
 /**
- * etcd's RangeRequest for one key; `serializable` is left out, thus false: the read is
- * linearizable.
+ * etcd's RangeRequest for one key. `serializable` defaults to false, so the read is linearizable.
  */
 export function rangeRequest(key: string): Uint8Array {
   return grpcMessage(bytesField(1, key));
 }
 
-/** An unsigned number below 2^31, seven bits a byte, the lowest first. */
+/** Encodes an unsigned integer below 2^31, seven bits per byte, least significant first. */
 export function varint(value: number): Uint8Array {
   const bytes: number[] = [];
   let rest = value;
@@ -62,9 +61,7 @@ function messageField(number: number, bytes: Uint8Array): Uint8Array {
   return concatenate([varint((number << 3) | lengthDelimited), varint(bytes.length), bytes]);
 }
 
-/**
- * gRPC puts five bytes before a message: not compressed, and its length, the highest byte first.
- */
+/** Adds gRPC's five-byte prefix: the compression flag (0) and the big-endian length. */
 function grpcMessage(message: Uint8Array): Uint8Array {
   const prefix = new Uint8Array(5);
   new DataView(prefix.buffer).setUint32(1, message.length);

@@ -43,7 +43,7 @@ describe('an HTTP/2 frame', () => {
     expect(hex(windowUpdate(2 ** 30))).toBe('00000408000000000040000000');
   });
 
-  it('a call is its headers, then its message, which ends the stream', () => {
+  it('carries a call as headers followed by a message that ends the stream', () => {
     const call = callFrames(5, Uint8Array.of(0x83), Uint8Array.of(1, 2));
     expect(scanIn([call])).toEqual([
       { type: frameType.headers, flags: 0x4, streamId: 5, payload: [0x83] },
@@ -53,7 +53,7 @@ describe('an HTTP/2 frame', () => {
 });
 
 describe('the header block of a call', () => {
-  it('names method and scheme out of the static table, and enters the rest (RFC 7541)', () => {
+  it('takes method and scheme from the static table, and indexes the rest (RFC 7541)', () => {
     const block = firstHeaderBlock('/p', 'h');
     const [post, http, path, authority] = ['83', '86', '44022f70', '410168'];
     expect(hex(block.subarray(0, 9))).toBe(`${post}${http}${path}${authority}`);
@@ -62,12 +62,12 @@ describe('the header block of a call', () => {
     );
   });
 
-  it('says it all again in six bytes: the last of four entries has number 62', () => {
+  it('is repeated in six bytes, with index 62 for the last of four entries', () => {
     expect(hex(repeatedHeaderBlock())).toBe('8386c1c0bfbe');
   });
 });
 
-describe('the scanner of frames', () => {
+describe('the frame scanner', () => {
   const stream = new Uint8Array([
     ...frame(frameType.settings, 0, 0, new Uint8Array(0)),
     ...frame(
@@ -79,7 +79,7 @@ describe('the scanner of frames', () => {
     ...frame(frameType.headers, 5, 7, Uint8Array.of(0xbe)),
   ]);
 
-  it('finds the same frames wherever what arrives is cut in two', () => {
+  it('finds the same frames wherever the stream is split', () => {
     const whole = scanIn([stream]);
     expect(whole.map(({ type, streamId }) => [type, streamId])).toEqual([
       [frameType.settings, 0],
@@ -95,7 +95,7 @@ describe('the scanner of frames', () => {
     expect(scanIn([...stream].map((byte) => Uint8Array.of(byte)))).toEqual(scanIn([stream]));
   });
 
-  it('refuses a frame that is longer than agreed before any of it has come', () => {
+  it('rejects an oversized frame before its payload arrives', () => {
     expect(() => scanIn([Uint8Array.of(0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 1)])).toThrow(
       '16777215 bytes',
     );

@@ -1,7 +1,6 @@
 /**
- * The part of HTTP/2 that one kind of gRPC call needs, written by hand (RFC 9113, RFC 7541): a
- * generator of load on the machine of its servers must leave them the processor, and `node:http2`
- * costs several times as much a call.
+ * The subset of HTTP/2 that unary gRPC calls need (RFC 9113, RFC 7541). The load generator shares
+ * CPUs with the servers, and `node:http2` costs several times as much per call.
  */
 import { concatenate } from './grpcMessage.js';
 
@@ -21,12 +20,12 @@ const endHeaders = 0x4;
 
 export const frameHeaderBytes = 9;
 /**
- * RFC 9113, section 6.5.2: what a receiver who has said nothing else accepts. We say nothing else.
+ * The default SETTINGS_MAX_FRAME_SIZE (RFC 9113, section 6.5.2), which this client does not raise.
  */
 const frameBytesMax = 16_384;
 const encoder = new TextEncoder();
 
-/** A frame: length in 24 bits, type, flags, stream. */
+/** Encodes a frame: 24-bit length, type, flags, stream id, payload. */
 export function frame(
   type: number,
   flags: number,
@@ -41,7 +40,7 @@ export function frame(
   return concatenate([header, payload]);
 }
 
-/** A whole call: its header block, then its message, which ends the client's half of the stream. */
+/** Encodes a call: a HEADERS frame, then a DATA frame that half-closes the stream. */
 export function callFrames(streamId: number, block: Uint8Array, message: Uint8Array): Uint8Array {
   return concatenate([
     frame(frameType.headers, endHeaders, streamId, block),
@@ -49,14 +48,14 @@ export function callFrames(streamId: number, block: Uint8Array, message: Uint8Ar
   ]);
 }
 
-/** Lets the other side send `bytes` more on the connection. */
+/** Encodes a WINDOW_UPDATE that lets the peer send `bytes` more on the connection. */
 export function windowUpdate(bytes: number): Uint8Array {
   const payload = new Uint8Array(4);
   new DataView(payload.buffer).setUint32(0, bytes);
   return frame(frameType.windowUpdate, 0, 0, payload);
 }
 
-/** What a client says first. */
+/** Encodes the client connection preface, with empty settings. */
 export function connectionPreface(): Uint8Array {
   return concatenate([
     encoder.encode('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
@@ -65,7 +64,7 @@ export function connectionPreface(): Uint8Array {
 }
 
 /**
- * The header block of a connection's first call: four of its lines enter the table of both sides.
+ * Encodes the headers of a connection's first call, adding four of them to the HPACK dynamic table.
  */
 export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
@@ -80,7 +79,7 @@ export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   ]);
 }
 
-/** The same block once more, out of that table: the line that entered last has number 62. */
+/** Encodes the same headers as references to the dynamic table, whose newest entry has index 62. */
 export function repeatedHeaderBlock(): Uint8Array {
   return concatenate([
     methodPost,
@@ -89,7 +88,7 @@ export function repeatedHeaderBlock(): Uint8Array {
   ]);
 }
 
-/** A frame as it lies in `bytes`; its payload is from `start` up to `end`. */
+/** Receives a frame whose payload is `bytes[start, end)`. */
 export type OnFrame = (
   type: number,
   flags: number,
@@ -99,11 +98,11 @@ export type OnFrame = (
   end: number,
 ) => void;
 
-/** Cuts what arrives into frames; a frame that has not arrived whole is kept until it has. */
+/** Splits a byte stream into frames, and buffers an incomplete frame until the rest arrives. */
 export class FrameScanner {
   #kept = new Uint8Array(0);
 
-  /** `chunk` may be overwritten afterwards. Throws where a frame is longer than was agreed. */
+  /** `chunk` may be overwritten afterwards. Throws if a frame exceeds the maximum size. */
   scan(chunk: Uint8Array, onFrame: OnFrame): void {
     const bytes = this.#kept.length === 0 ? chunk : concatenate([this.#kept, chunk]);
     let at = 0;
@@ -126,14 +125,14 @@ export class FrameScanner {
   }
 }
 
-/** 31 bits, the highest byte first. */
+/** Reads a 31-bit big-endian integer. */
 export function streamIdAt(bytes: Uint8Array, at: number): number {
   return (
     ((bytes[at]! & 0x7f) << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
   );
 }
 
-// Numbers of HPACK's static table (RFC 7541, appendix A).
+// Indexes in HPACK's static table (RFC 7541, appendix A).
 const methodPost = Uint8Array.of(0x80 | 3);
 const schemeHttp = Uint8Array.of(0x80 | 6);
 const staticAuthority = 1;
@@ -144,7 +143,7 @@ function literal(name: number, value: string): Uint8Array {
   return concatenate([Uint8Array.of(name), text(value)]);
 }
 
-/** A string without Huffman coding, below 127 bytes. */
+/** Encodes a string literal of less than 127 bytes, without Huffman coding. */
 function text(value: string): Uint8Array {
   const bytes = encoder.encode(value);
   if (bytes.length >= 127) throw new RangeError(`a header line of ${bytes.length} bytes`);

@@ -7,13 +7,13 @@ import type { Contender } from './contender.js';
 const idleMs = 3000;
 
 export interface IdleCost {
-  /** Of one processor, all servers together. */
+  /** CPU use of all servers together, in percent of one core. */
   readonly percent: number;
   /** Resident memory of each server, in MB. */
   readonly megabytes: readonly number[];
 }
 
-/** Looks at the servers for a few seconds. */
+/** Samples the idle servers for a few seconds. */
 export async function idleCost(contender: Contender): Promise<IdleCost> {
   const { pids } = contender.cluster;
   const before = processorSeconds(pids);

@@ -7,15 +7,15 @@ describe('a write that was synced on a majority', () => {
   const before: Interval = { beganMs: 95, endedMs: 105 };
   const after: Interval = { beganMs: 105, endedMs: 112 };
 
-  it('had a sync between request and answer on two of three servers', () => {
+  it('had a sync between request and response on two of three servers', () => {
     expect(syncedWrites([write], [[within], [], [before, within]], 2)).toBe(1);
   });
 
-  it('is not one where a second server had begun before or ended after', () => {
+  it('does not count syncs that began before the request or ended after the response', () => {
     expect(syncedWrites([write], [[within], [before], [after]], 2)).toBe(0);
   });
 
-  it('is not one where one server alone synced twice', () => {
+  it('does not count two syncs of the same server', () => {
     expect(syncedWrites([write], [[within, within], [], []], 2)).toBe(0);
   });
 });

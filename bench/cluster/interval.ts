@@ -1,12 +1,12 @@
 /** Stretches of time, and which of them lie within which: what syncs say about writes. */
 
-/** From when to when something went on, in ms since 1970 with their fractions. */
+/** A time interval, in fractional ms since the Unix epoch. */
 export interface Interval {
   readonly beganMs: number;
   readonly endedMs: number;
 }
 
-/** How many of `writes` had a sync begin and end within them, on `serversMin` servers or more. */
+/** Counts the writes during which at least `serversMin` servers began and completed a sync. */
 export function syncedWrites(
   writes: readonly Interval[],
   syncs: readonly (readonly Interval[])[],
@@ -18,7 +18,7 @@ export function syncedWrites(
   }).length;
 }
 
-/** Clocks of two processes agree to this, and so do times that are printed in microseconds. */
+/** Tolerance for clock differences between processes and for rounding to microseconds. */
 const clockToleranceMs = 0.05;
 
 function isWithin(inner: Interval, outer: Interval): boolean {
@@ -28,12 +28,13 @@ function isWithin(inner: Interval, outer: Interval): boolean {
   );
 }
 
-/** A process that others interrupt reads a tick late, but hardly so often in a row. */
+/** Several samples are taken, because a preempted process sees a clock tick late. */
 const ticks = 10;
 
 /**
- * What to add to `performance.now()` for ms since 1970: `Date.now()` has whole ms only, but it
- * ticks when it should. Whoever reads a tick late finds too little, so the most counts.
+ * Returns the offset from `performance.now()` to Unix time, with sub-millisecond precision, by
+ * watching `Date.now()` tick. A tick that is seen late gives too small an offset, so the maximum is
+ * used.
  */
 export function wallClockOffsetMs(): number {
   return Math.max(...Array.from({ length: ticks }, offsetAtNextTick));

@@ -1,39 +1,39 @@
-/**
- * What a generator of load is to the bench: it keeps operations going, and says how long each took.
- */
+/** The interface of load generators, which keep operations in flight and measure their latency. */
 import type { Kind } from './workload.js';
 
-/** One way to put load on a contender. */
+/** Creates loads in one system's protocol. */
 export interface Generator {
-  /** Connects to a server; `outstanding` operations are to be on their way at any time. */
+  /** Connects to a server. The load will keep `outstanding` operations in flight. */
   open(port: number, kind: Kind, outstanding: number): Promise<Load>;
 }
 
-/** An open generator: one kind of operation, one server. */
+/** Open connections that send one kind of operation to one server. */
 export interface Load {
   /**
-   * Works until `stop`, and answers when the last operation is answered. Rejects when an operation
-   * was refused, the connection ended, or nothing is heard for `silenceMsMax`.
+   * Sends operations until `stop`, and resolves after the last response. Rejects if an operation
+   * fails, a connection closes, or nothing is received for `responseTimeoutMs`.
    */
   drive(stop: Stop): Promise<Drive>;
   close(): void;
 }
 
-/** When to begin no more operations: after a time, after so many, or once something has ended. */
+/**
+ * When to stop sending: after a duration, after a number of operations, or when a promise settles.
+ */
 export type Stop =
   | { readonly ms: number }
   | { readonly operations: number }
   | { readonly ended: Promise<unknown> };
 
-/** What a drive came to. */
+/** The result of one run of a load. */
 export interface Drive {
   readonly operations: number;
   readonly seconds: number;
-  /** Processor time of the generator, user and system. */
+  /** CPU time of the generator, user and system. */
   readonly cpuSeconds: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
 }
 
-/** A server that is silent for so long has failed the bench. */
+/** A run fails if the server sends nothing for this long. */
 export const silenceMsMax = 20_000;

@@ -1,6 +1,6 @@
 /**
- * One measurement: a generator drives a contender for some seconds, and the processors' time is
- * read around it.
+ * Measures throughput, latency and CPU time of the contenders in alternating rounds, and compares
+ * the results with a target.
  */
 
 import { median } from '../percentile.js';
@@ -8,7 +8,7 @@ import { machineSeconds, processorSeconds } from '../processorTime.js';
 import type { Contender } from './contender.js';
 import type { Kind } from './workload.js';
 
-/** What is asked of a contender, and how much of it at a time. */
+/** The operation to send, and its concurrency. */
 export interface Workload {
   readonly kind: Kind;
   /** TCP connections to the leader. */
@@ -17,7 +17,7 @@ export interface Workload {
   readonly outstanding: number;
 }
 
-/** As tables and messages call it. */
+/** Returns the workload's label in tables and messages. */
 export function nameOf({ kind, connections, outstanding }: Workload): string {
   const shape =
     connections === 1
@@ -26,7 +26,6 @@ export function nameOf({ kind, connections, outstanding }: Workload): string {
   return `${kind.toUpperCase()}, ${shape}`;
 }
 
-/** How long to drive, in ms: before the measurement begins, and during it. */
 export interface Durations {
   readonly warmUpMs: number;
   readonly measureMs: number;
@@ -36,17 +35,20 @@ export interface Measurement {
   readonly operationsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Processors that the three servers used, on average. */
+  /** Average number of cores that the three servers used. */
   readonly serverCores: number;
   readonly generatorCores: number;
-  /** Processors that everything else on this machine used: the kernel's own work, and strangers. */
+  /** Average number of cores that the kernel and all other processes used. */
   readonly otherCores: number;
   readonly operationsPerServerSecond: number;
-  /** Processor time of the generator an operation, in microseconds. */
+  /** CPU time of the generator per operation. */
   readonly generatorMicroseconds: number;
 }
 
-/** Drives the leader. Rejects, saying of whom and what it speaks, when an operation is refused. */
+/**
+ * Runs one round against the leader. Rejects, naming the contender and workload, if an operation
+ * fails.
+ */
 export async function measure(
   contender: Contender,
   workload: Workload,
@@ -80,7 +82,7 @@ export async function measure(
   }
 }
 
-/** Each figure's own median over the rounds. */
+/** Returns the median of each field over the rounds. */
 export function medianOf(rounds: readonly Measurement[]): Measurement {
   const middle = (figure: keyof Measurement) => median(rounds.map((round) => round[figure]));
   return {

@@ -18,19 +18,19 @@ function measured(operationsPerSecond: number, operationsPerServerSecond: number
 }
 
 describe('a target', () => {
-  it('is met where both ratios reach it', () => {
+  it('is met if both ratios reach it', () => {
     const ratio = ratioOf(target, measured(2000, 3000), measured(1000, 1000));
     expect(ratio).toMatchObject({ bySpeed: 2, byProcessor: 3, missed: undefined });
   });
 
-  it('is missed where either falls short, and the line says by how much', () => {
+  it('is missed if either ratio falls short, and the message gives both', () => {
     const bySpeed = ratioOf(target, measured(1999, 3000), measured(1000, 1000));
     expect(bySpeed.missed).toContain('SET, 1 connection, 64 outstanding');
     const byProcessor = ratioOf(target, measured(3000, 1500), measured(1000, 1000));
     expect(byProcessor.missed).toContain('1.50 times those per server-CPU-s');
   });
 
-  it('is missed where nothing could be divided', () => {
+  it('is missed if no operation completed', () => {
     expect(ratioOf(target, measured(0, 0), measured(0, 0)).missed).toContain('NaN');
   });
 });

@@ -1,18 +1,18 @@
 /** Compares one contender's figures with the other's, and both ratios with the target. */
 import { type Measurement, nameOf, type Workload } from './measurement.js';
 
-/** A workload, and what is to be done of it, as a multiple of the rival. */
+/** A workload, and the minimum ratio of the subject's throughput to the baseline's. */
 export interface Target extends Workload {
   readonly ratioMin: number;
 }
 
 export interface Ratio {
   readonly target: Target;
-  /** Of operations a second. */
+  /** Ratio of operations per second. */
   readonly bySpeed: number;
-  /** Of operations a second of the servers' processor time. */
+  /** Ratio of operations per second of server CPU time. */
   readonly byProcessor: number;
-  /** What to say where the target is missed, in either of the two. */
+  /** A message if either ratio is below the target. */
   readonly missed: string | undefined;
 }
 
@@ -22,7 +22,7 @@ export function ratioOf(target: Target, subject: Measurement, rival: Measurement
   const isMet = bySpeed >= target.ratioMin && byProcessor >= target.ratioMin;
   const sentence =
     `missed: ${nameOf(target)}: ${bySpeed.toFixed(2)} times the operations/s and ` +
-    `${byProcessor.toFixed(2)} times those per server-CPU-s, where both are to be ` +
-    `at least ${target.ratioMin}`;
+    `${byProcessor.toFixed(2)} times those per server-CPU-s; both must be at least ` +
+    `${target.ratioMin}`;
   return { target, bySpeed, byProcessor, missed: isMet ? undefined : sentence };
 }

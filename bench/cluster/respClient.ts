@@ -1,4 +1,4 @@
-/** A client of the Redis protocol that sends one command at a time, for what is not measured. */
+/** A Redis client that sends one command at a time, for requests that are not timed. */
 import { connect, type Socket } from 'node:net';
 import { encodeCommand } from './respLoad.js';
 import { type Reply, ReplyScanner, replyAt } from './respReply.js';
@@ -10,23 +10,25 @@ export class RespClient {
   readonly #scanner = new ReplyScanner();
   #waiting: { resolve(reply: Reply): void; reject(error: Error): void } | undefined;
 
-  /** Connects to `port` of this machine; where that fails, so does the first command. */
+  /** Connects to a loopback port. A connection failure surfaces in the first command. */
   constructor(port: number) {
     this.#socket = connect({ host: '127.0.0.1', port, noDelay: true });
     this.#socket.on('data', (chunk) => this.#receive(chunk));
     this.#socket.on('error', (error) => this.#waiting?.reject(error));
-    this.#socket.on('close', () => this.#waiting?.reject(new Error(`port ${port} hung up`)));
+    this.#socket.on('close', () =>
+      this.#waiting?.reject(new Error(`port ${port} closed the connection`)),
+    );
   }
 
   /**
-   * Sends a command and answers its reply. Rejects where the reply is an error, the connection ends
-   * first, or nothing comes within five seconds.
+   * Sends a command and returns its reply. Rejects on an error reply, a closed connection, or a
+   * timeout of five seconds.
    */
   async command(...words: readonly string[]): Promise<Reply> {
-    const timer = setTimeout(() => this.#socket.destroy(new Error('no answer')), answerMsMax);
+    const timer = setTimeout(() => this.#socket.destroy(new Error('reply timed out')), answerMsMax);
     try {
       const reply = await new Promise<Reply>((resolve, reject) => {
-        if (this.#socket.destroyed) throw new Error('the connection has ended');
+        if (this.#socket.destroyed) throw new Error('the connection is closed');
         this.#waiting = { resolve, reject };
         this.#socket.write(encodeCommand(...words));
       });

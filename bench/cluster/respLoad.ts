@@ -1,4 +1,4 @@
-/** Load in the Redis protocol: requests made beforehand, over as many connections as wanted. */
+/** Load generator for the Redis protocol: pre-encoded requests over any number of connections. */
 import { type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { concatenate } from './grpcMessage.js';
 import type { Generator, Load } from './load.js';
@@ -7,18 +7,18 @@ import { type Kind, RequestBlock, value, valueBytes } from './workload.js';
 
 const encoder = new TextEncoder();
 
-/** One kind of request, and the length of its answer. */
+/** One kind of request, and the length of its expected reply. */
 export interface RespOperation {
   readonly name: string;
   encode(key: string): Uint8Array;
-  /** How many commands it is (one), of which the last one's answer counts. */
+  /** Number of commands in a request; only the last reply is checked. Default: 1. */
   readonly commands?: number;
   readonly replyBytes: number;
 }
 
 /**
- * At most `connections` at once, each with its share of what is outstanding, pipelined; for some
- * keys, or all.
+ * Returns a generator that pipelines the outstanding requests over up to `connections` TCP
+ * connections. `keys` defaults to all benchmark keys.
  */
 export function respGenerator(connections: number, keys?: readonly string[]): Generator {
   return {
@@ -27,7 +27,6 @@ export function respGenerator(connections: number, keys?: readonly string[]): Ge
   };
 }
 
-/** Where an operation is asked for, and how much of it at a time. */
 export interface RespLoadOptions {
   readonly port: number;
   readonly connections: number;
@@ -43,7 +42,7 @@ export function openRespLoad(
   return openClosedLoop(port, connections, outstanding, () => new RespProtocol(operation, block));
 }
 
-/** A command as an array of bulk strings. */
+/** Encodes a command as an array of bulk strings. */
 export function encodeCommand(...words: readonly string[]): Uint8Array {
   const parts = words.map((word) => {
     const bytes = encoder.encode(word);
@@ -52,9 +51,9 @@ export function encodeCommand(...words: readonly string[]): Uint8Array {
   return concatenate([encoder.encode(`*${words.length}\r\n`), ...parts]);
 }
 
-/** `+OK`, as for whatever only writes. */
+/** Length of the reply to a write. */
 export const okReplyBytes = '+OK\r\n'.length;
-/** A bulk of the length that was stored. */
+/** Length of a bulk reply with the benchmark's value. */
 export const valueReplyBytes = `$${valueBytes}\r\n`.length + valueBytes + 2;
 
 export const operations: Readonly<Record<Kind, RespOperation>> = {
@@ -66,7 +65,7 @@ export const operations: Readonly<Record<Kind, RespOperation>> = {
   get: { name: 'get', encode: (key) => encodeCommand('GET', key), replyBytes: valueReplyBytes },
 };
 
-/** Replies come in the order of the requests: who began first is answered first. */
+/** Matches replies to requests by order, as Redis replies in request order. */
 class RespProtocol implements LoadProtocol {
   readonly #operation: RespOperation;
   readonly #block: RequestBlock;

@@ -16,7 +16,7 @@ function scanIn(pieces: readonly Uint8Array[]): Reply[] {
   return seen;
 }
 
-describe('the scanner of replies', () => {
+describe('the reply scanner', () => {
   const simple = '+OK\r\n$5\r\na\r\nb\n\r\n:42\r\n$-1\r\n-ERR no such thing\r\n$0\r\n\r\n';
   const stream = encode(`${simple}*2\r\n$1\r\na\r\n*0\r\n`);
   const replies: Reply[] = [
@@ -29,11 +29,11 @@ describe('the scanner of replies', () => {
     { type: 'array' },
   ];
 
-  it('finds every reply, and line ends within a bulk are part of it', () => {
+  it('finds every reply, and treats line ends inside a bulk string as data', () => {
     expect(scanIn([stream])).toEqual(replies);
   });
 
-  it('finds the same replies wherever what arrives is cut in two', () => {
+  it('finds the same replies wherever the stream is split', () => {
     for (let cut = 0; cut <= stream.length; cut++) {
       expect(scanIn([stream.subarray(0, cut), stream.subarray(cut)])).toEqual(replies);
     }
@@ -43,15 +43,15 @@ describe('the scanner of replies', () => {
     expect(scanIn([...stream].map((byte) => Uint8Array.of(byte)))).toEqual(replies);
   });
 
-  it('refuses what is no reply', () => {
-    expect(() => scanIn([encode('%1\r\n+a\r\n+b\r\n')])).toThrow('no reply begins');
+  it('rejects malformed replies', () => {
+    expect(() => scanIn([encode('%1\r\n+a\r\n+b\r\n')])).toThrow('invalid reply type');
     expect(() => scanIn([encode('+OK\n')])).toThrow('CR LF');
-    expect(() => scanIn([encode('$1x\r\n')])).toThrow('no digit');
+    expect(() => scanIn([encode('$1x\r\n')])).toThrow('invalid digit');
   });
 
-  it('refuses a hostile length before it has arrived', () => {
+  it('rejects an excessive length before the data arrives', () => {
     expect(() => scanIn([encode('$99999999999999999999\r\n')])).toThrow('a bulk of');
-    expect(() => scanIn([encode(`+${'x'.repeat(70_000)}`)])).toThrow('endless line');
+    expect(() => scanIn([encode(`+${'x'.repeat(70_000)}`)])).toThrow('line too long');
   });
 });
 

@@ -1,29 +1,27 @@
-/**
- * Finds where replies of the Redis protocol end (RESP2), without looking at more of them than that.
- */
+/** Finds the boundaries of RESP2 replies while decoding as little as possible. */
 
-/** What a reply says, as far as a generator of load wants to know. */
+/** A decoded reply, with only the detail that the benchmarks need. */
 export type Reply =
   | { readonly type: 'status' | 'error' | 'integer'; readonly text: string }
   | { readonly type: 'bulk'; readonly bytes: Uint8Array }
   | { readonly type: 'null' }
-  /** Its parts are not looked at. */
+  /** The elements are not decoded. */
   | { readonly type: 'array' };
 
 const minus = 45;
 const carriageReturn = 13;
 const lineFeed = 10;
-/** A reply that is larger comes from no server of a bench. */
+/** No benchmark reply is larger than this. */
 const bulkBytesMax = 1024 * 1024;
 const lineBytesMax = 64 * 1024;
 
-/** Cuts what arrives into replies; a reply that has not arrived whole is kept until it has. */
+/** Splits a byte stream into replies, and buffers an incomplete reply until the rest arrives. */
 export class ReplyScanner {
   #kept = new Uint8Array(0);
 
   /**
-   * Calls `onReply` with where each whole reply lies in `bytes`. `chunk` may be overwritten
-   * afterwards. Throws on the types of RESP3, which nobody asks for here.
+   * Calls `onReply` with the position of each complete reply. `chunk` may be overwritten
+   * afterwards. Throws on RESP3 types.
    */
   scan(chunk: Uint8Array, onReply: (bytes: Uint8Array, start: number, end: number) => void): void {
     const bytes = this.#kept.length === 0 ? chunk : joined(this.#kept, chunk);
@@ -38,14 +36,14 @@ export class ReplyScanner {
   }
 }
 
-/** Where the reply that begins at `start` ends, or undefined where it has not arrived whole. */
+/** Returns the end of the reply that begins at `start`, or undefined if it is incomplete. */
 export function replyEnd(bytes: Uint8Array, start: number): number | undefined {
   if (start >= bytes.length) return undefined;
   const type = bytes[start]!;
-  if (!signs.has(type)) throw new RangeError(`byte ${start}: no reply begins with ${type}`);
+  if (!signs.has(type)) throw new RangeError(`byte ${start}: invalid reply type ${type}`);
   const lineEnd = bytes.indexOf(lineFeed, start);
   if (lineEnd < 0) {
-    if (bytes.length - start > lineBytesMax) throw new RangeError(`byte ${start}: an endless line`);
+    if (bytes.length - start > lineBytesMax) throw new RangeError(`byte ${start}: line too long`);
     return undefined;
   }
   if (bytes[lineEnd - 1] !== carriageReturn) {
@@ -66,7 +64,7 @@ function partsEnd(bytes: Uint8Array, start: number, count: number): number | und
   return end;
 }
 
-/** The reply that lies from `start` to `end`; its bytes are copied. */
+/** Decodes the reply in `bytes[start, end)`, copying its bytes. */
 export function replyAt(bytes: Uint8Array, start: number, end: number): Reply {
   const type = bytes[start]!;
   if (type === sign.array) return { type: 'array' };
@@ -83,13 +81,13 @@ export function replyAt(bytes: Uint8Array, start: number, end: number): Reply {
 const sign = { status: 43, error: 45, integer: 58, bulk: 36, array: 42 };
 const signs = new Set(Object.values(sign));
 
-/** The number in digits from `from` up to `to`; -1 for what begins with a minus. */
+/** Parses the decimal digits in `bytes[from, to)`. Returns -1 for any negative number. */
 function numberAt(bytes: Uint8Array, from: number, to: number): number {
   if (bytes[from] === minus) return -1;
   let number = 0;
   for (let at = from; at < to; at++) {
     const digit = bytes[at]! - 48;
-    if (digit < 0 || digit > 9) throw new RangeError(`byte ${at}: no digit in a length`);
+    if (digit < 0 || digit > 9) throw new RangeError(`byte ${at}: invalid digit in a length`);
     number = number * 10 + digit;
   }
   return number;

@@ -3,14 +3,14 @@ import { syncsIn } from './syncTrace.js';
 
 const none = new Set<number>();
 
-describe('what strace wrote', () => {
-  it('tells when each sync began and ended', () => {
+describe('parsing strace output', () => {
+  it('finds the start and end of each sync', () => {
     const [sync] = syncsIn('77 1700000000.500000 fdatasync(9)       = 0 <0.002000>\n', none);
     expect(sync?.beganMs).toBeCloseTo(1_700_000_000_500, 3);
     expect(sync?.endedMs).toBeCloseTo(1_700_000_000_502, 3);
   });
 
-  it('tells it of a sync that was interrupted by the line of another thread, once', () => {
+  it('counts a sync once if another thread interrupts its line', () => {
     const trace = [
       '77 1700000000.500000 fsync(9 <unfinished ...>',
       '78 1700000000.500100 fdatasync(4)       = 0 <0.000300>',
@@ -22,7 +22,7 @@ describe('what strace wrote', () => {
     expect(syncs[1]?.endedMs).toBeCloseTo(1_700_000_000_503, 3);
   });
 
-  it('counts writes on descriptors that write through, and on no others', () => {
+  it('counts writes only on O_DSYNC descriptors', () => {
     const trace = [
       '77 1700000000.500000 pwrite64(21, ""..., 512, 4096) = 512 <0.000200>',
       '78 1700000000.600000 pwrite64(22, ""..., 512, 4096) = 512 <0.000200>',
@@ -37,7 +37,7 @@ describe('what strace wrote', () => {
     ]);
   });
 
-  it('counts no call that failed, and nothing else', () => {
+  it('ignores failed calls and other lines', () => {
     const trace = [
       '77 1700000000.500000 fdatasync(9)       = -1 EIO (Input/output error) <0.002000>',
       '77 1700000000.600000 --- SIGURG {si_signo=SIGURG} ---',

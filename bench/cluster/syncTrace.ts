@@ -1,6 +1,6 @@
 /**
- * Watches from outside, with strace, when servers make durable what they wrote: by `fsync` or
- * `fdatasync`, or by a write on a descriptor that writes through (`O_DSYNC`).
+ * Uses strace to record when servers sync their data (`fsync`, `fdatasync`, or a write to an
+ * `O_DSYNC` descriptor), and matches the syncs with client writes.
  */
 import { constants, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,16 +8,16 @@ import type { ManagedProcess } from '../../cli/managedProcess.js';
 import { spawnLogged } from '../benchProcess.js';
 import type { Interval } from './interval.js';
 
-/** Traces that are being written, one a server. */
+/** A trace in progress, with one strace process per server. */
 export interface SyncTrace {
-  /** Ends the tracing, and answers the syncs of each server. */
+  /** Stops tracing, and returns the syncs of each server. */
   stop(): Promise<Interval[][]>;
 }
 
 const calls = 'fsync,fdatasync,pwrite64,pwritev,pwritev2';
 const attachMsMax = 5000;
 
-/** Attaches strace to each process. Undefined where it is not installed, or not allowed to. */
+/** Attaches strace to each process. Returns undefined if strace is missing or not permitted. */
 export async function traceSyncs(
   pids: readonly number[],
   folder: string,
@@ -46,10 +46,9 @@ export async function traceSyncs(
 }
 
 /**
- * The syncs in what `strace -f -ttt -T` wrote; `writeThrough` are the descriptors on which a write
- * is a sync. A call during which another thread called something stands on two lines: the first has
- * its descriptor, the second how long it took, and bears the time of its end. A call that failed
- * made nothing durable.
+ * Parses the successful syncs from the output of `strace -f -ttt -T`. Writes to `dsyncDescriptors`
+ * count as syncs. A call that another thread interrupts spans two lines: the first has the
+ * descriptor, and the second has the end time and the duration.
  */
 export function syncsIn(trace: string, writeThrough: ReadonlySet<number>): Interval[] {
   const isSync = (call: string, descriptor: number) =>
@@ -77,7 +76,7 @@ const endedLine = new RegExp(
     ' = (?<result>-?\\d+).* <(?<lasted>[\\d.]+)>$',
 );
 
-/** The descriptors of a process that write through to the disk (Linux: /proc/<pid>/fdinfo). */
+/** Returns the descriptors that a process opened with `O_DSYNC`, from /proc/<pid>/fdinfo. */
 function writesThrough(pid: number): Set<number> {
   const folder = `/proc/${pid}/fdinfo`;
   const names = readdirSync(folder).filter((name) => {

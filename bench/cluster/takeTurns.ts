@@ -8,8 +8,8 @@ const rounds = 5;
 const durations = { warmUpMs: 1000, measureMs: 3000 };
 
 /**
- * The rounds of one workload: A, B, A, B, and so on. Answers the medians, in the order of the
- * contenders.
+ * Alternates the contenders (A, B, A, B...), so that noise affects them equally. Prints a table,
+ * and returns the medians in the order of `contenders`.
  */
 export async function takeTurns(
   contenders: readonly Contender[],
@@ -25,22 +25,19 @@ export async function takeTurns(
   const rows = contenders.map((contender, i) => [contender.name, ...cells(measured[i]!)]);
   print('');
   print(
-    `${nameOf(workload)}: medians of ${rounds} rounds in turn, ` +
+    `${nameOf(workload)}: medians of ${rounds} alternating rounds, ` +
       `${durations.measureMs / 1000} s each`,
   );
   for (const line of tableLines(header, rows)) print(line);
   return measured.map(medianOf);
 }
 
-/**
- * Processors are those in use on average; `other` is the kernel's own work, and whatever else went
- * on.
- */
+/** CPU columns are average cores in use. `other CPU` covers the kernel and unrelated processes. */
 const header = [
   '',
   'operations/s',
-  'least',
-  'most',
+  'min',
+  'max',
   'p50 ms',
   'p99 ms',
   'server CPU',

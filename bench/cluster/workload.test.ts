@@ -5,7 +5,7 @@ const encode = (key: string) => new TextEncoder().encode(key);
 const decode = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
 describe('the requests of a load', () => {
-  it('name every key once before any key twice', () => {
+  it('cover every key before any key repeats', () => {
     const block = new RequestBlock(encode);
     const seen = new Set<string>();
     while (seen.size < keyCount) {
@@ -16,7 +16,7 @@ describe('the requests of a load', () => {
     }
   });
 
-  it('end where the block ends, and begin again', () => {
+  it('wrap around at the end of the block', () => {
     const block = new RequestBlock(encode);
     block.take(keyCount - 1);
     expect(block.take(64).length).toBe(block.requestBytes);

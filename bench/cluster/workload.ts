@@ -1,26 +1,23 @@
-/** What every contender is asked to do: the keys, the values, and the operations on them. */
+/** The keys, values and operations that all benchmarks use. */
 
 export type Kind = 'set' | 'get';
 
-/** How many keys are written and read. */
 export const keyCount = 10_000;
-/** Bytes of a value. */
 export const valueBytes = 100;
-/** The same text every time: a contender may not profit from its content, and none compresses. */
+/** The content does not matter, since neither system compresses values. */
 export const value = 'x'.repeat(valueBytes);
 
-/** Twelve digits, as redis-benchmark names its keys, so that all generators mean the same ones. */
+/** Uses twelve digits, like the key names of redis-benchmark. */
 export function keyName(number: number): string {
   return `key:${number.toString().padStart(12, '0')}`;
 }
 
-/** All keys, in the order of their numbers. */
+/** All keys, in numeric order. */
 export const allKeys: readonly string[] = Array.from({ length: keyCount }, (_, i) => keyName(i));
 
 /**
- * Requests for some keys, or all, in one block of bytes, all of the same length, in a fixed order
- * that is not the order of the keys. Neighbours are taken as one view: a generator copies nothing
- * that it need not. The connections of a load share one block.
+ * Pre-encoded requests of equal length, one per key, in a fixed scrambled order. Consecutive
+ * requests are returned as one view, without copying. All connections of a load share one block.
  */
 export class RequestBlock {
   readonly #bytes: Uint8Array;
@@ -28,7 +25,7 @@ export class RequestBlock {
   readonly #count: number;
   #next = 0;
 
-  /** `encode` makes the request for one key. */
+  /** `encode` returns the request for one key. */
   constructor(encode: (key: string) => Uint8Array, keys = allKeys) {
     this.#length = encode(keys[0]!).length;
     this.#count = keys.length;
@@ -38,12 +35,12 @@ export class RequestBlock {
     }
   }
 
-  /** Bytes of one request. */
+  /** Length of one request. */
   get requestBytes(): number {
     return this.#length;
   }
 
-  /** The next requests, as a view: at most `count`, fewer where the block ends. */
+  /** Returns a view of the next `count` requests, or fewer at the end of the block. */
   take(count: number): Uint8Array {
     const from = this.#next;
     const taken = Math.min(count, this.#count - from);
@@ -52,5 +49,5 @@ export class RequestBlock {
   }
 }
 
-/** A prime, and so without a common factor with any count of keys here: each has its turn. */
+/** A prime, so it is coprime to every key count used here and each key is visited. */
 const stride = 7919;

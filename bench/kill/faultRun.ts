@@ -1,4 +1,7 @@
-/** The main run: every fault, one after another, on servers and a machine with no other trouble. */
+/**
+ * The main scenario of the kill test: injects every fault in turn into an otherwise healthy
+ * cluster.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { addAppenders } from './appending/addAppenders.js';
@@ -16,7 +19,7 @@ import { type Print, trial } from './trial.js';
 import { verifyOutages } from './verifyOutages.js';
 import { verifyReadings } from './verifyReadings.js';
 
-/** Answers the lines of the promises that were broken; data and logs are under `folder`. */
+/** Returns a line for each violated guarantee. Data and logs go under `folder`. */
 export async function faultRun(
   options: KillOptions,
   folder: string,

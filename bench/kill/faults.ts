@@ -3,21 +3,23 @@ import { sleep } from '../../cli/polling.js';
 import type { KillableServers, ServerNumber } from './killableServers.js';
 import type { Fault, Span } from './rounds.js';
 
-/** A server that knows no leader for longer than this (5 s) answers *not done*, ms. */
+/** Exceeds the 5 s after which a server without a leader rejects requests as *not done*. */
 const leaderlessMsMin = 6_000;
 
-/** What a fault is brought upon. */
 export interface FaultSite {
   readonly cluster: KillableServers;
   readonly leader: ServerNumber;
-  /** The follower that is hit, where one is. */
+  /** The follower to target, if the fault targets one. */
   readonly follower: ServerNumber;
-  /** How long servers stay stopped or down, ms. */
+  /** How long servers stay suspended or down. */
   readonly lastingMs: number;
   readonly nowMs: () => number;
 }
 
-/** By fault, what brings it; answers when no majority was up, if that was so on purpose. */
+/**
+ * Injects each fault, and restarts or resumes the affected servers. Returns the interval without a
+ * majority, if the fault keeps one down.
+ */
 export const faults: Readonly<Record<Fault, (site: FaultSite) => Promise<Span | undefined>>> = {
   'kill leader': async ({ cluster, leader }) => {
     await cluster.kill(leader);

@@ -1,19 +1,18 @@
-/** Finds the gaps: the times in which nothing was acknowledged to anybody. */
+/** Finds gaps: intervals in which no client received an acknowledgement. */
 
-/** From one acknowledgement to the next. */
+/** The interval between two consecutive acknowledgements. */
 export interface Gap {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** How long a gap is, ms. */
 export function gapMs({ fromMs, toMs }: Gap): number {
   return toMs - fromMs;
 }
 
 /**
- * The gaps of at least `msMin` that end after `fromMs` and not after `toMs`, in their order. A time
- * without an end is a gap up to `toMs`. `acknowledgedMs` is ascending.
+ * Returns the gaps of at least `msMin` that end in (fromMs, toMs], in order. A gap that is still
+ * open ends at `toMs`. `acknowledgedMs` must be ascending.
  */
 export function gapsWithin(
   acknowledgedMs: readonly number[],
@@ -32,7 +31,7 @@ export function gapsWithin(
   return gaps;
 }
 
-/** The longest gap that ends within a time, of nearly no length where there is none. */
+/** Returns the longest gap that ends in (fromMs, toMs], or an empty gap if there is none. */
 export function longestGap(acknowledgedMs: readonly number[], fromMs: number, toMs: number): Gap {
   return gapsWithin(acknowledgedMs, fromMs, toMs).reduce(
     (longest, gap) => (gapMs(gap) > gapMs(longest) ? gap : longest),
@@ -40,7 +39,7 @@ export function longestGap(acknowledgedMs: readonly number[], fromMs: number, to
   );
 }
 
-/** How many acknowledgements came in each of `count` bins of `binMs` from `fromMs` on. */
+/** Counts the acknowledgements in each of `count` bins of `binMs`, starting at `fromMs`. */
 export function countsPerBin(
   acknowledgedMs: readonly number[],
   fromMs: number,
@@ -56,7 +55,7 @@ export function countsPerBin(
   return counts;
 }
 
-/** Where the first of the ascending `times` stands that is after `ms`. */
+/** Returns the index of the first of the ascending `times` that is greater than `ms`. */
 function firstAfter(times: readonly number[], ms: number): number {
   let [low, high] = [0, times.length];
   while (low < high) {

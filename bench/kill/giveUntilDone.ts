@@ -1,17 +1,19 @@
-/** Has a command of `raftchart` change a cluster, as a user would, while servers are killed. */
+/**
+ * Runs an administrative `raftchart` command, as a user would, and retries it while servers are
+ * killed.
+ */
 import { join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
 import { spawnRaftchart } from '../benchProcess.js';
 
-/** The same command is given again for so long, ms: then the change counts as one without end. */
+/** A change that has not succeeded within this time counts as stuck. */
 const changeMsMax = 60_000;
-/** Before it is given again, ms. */
 const againMs = 200;
 
 /**
- * Answers when the command has succeeded, with the reasons for which it was refused before that.
- * Throws where it does not. What it writes goes to a file of this name in `folder`. `doneBefore`
- * is the refusal which says that it has happened, though the command did not live to see it.
+ * Resolves when the command succeeds, with the error messages of the failed attempts. Throws on
+ * timeout. Output goes to `<folder>/<name>.log`. An error that matches `alreadyDone` counts as
+ * success, because an earlier attempt took effect.
  */
 export async function giveUntilDone(
   words: readonly string[],
@@ -34,5 +36,5 @@ export async function giveUntilDone(
     else await sleep(againMs);
   }
   const reasons = [...new Set(refusals)].join('; ');
-  throw new Error(`"${words.join(' ')}" was not done in ${changeMsMax} ms: ${reasons}`);
+  throw new Error(`"${words.join(' ')}" did not succeed within ${changeMsMax} ms: ${reasons}`);
 }

@@ -7,20 +7,20 @@ function historyAt() {
 }
 
 describe('a history', () => {
-  it('gives no tag twice, and counts for each worker', () => {
+  it('numbers the tags of each worker, so that they are unique', () => {
     const { history } = historyAt();
     const tags = ['r1', 'r2', 'r1'].map((worker) => history.send(worker, 'k').tag);
     expect(tags).toEqual(['r1.1;', 'r2.1;', 'r1.2;']);
   });
 
-  it('calls what has no outcome yet unknown', () => {
+  it('counts an append in flight as unknown', () => {
     const { history } = historyAt();
     history.send('r1', 'k');
     expect(history.counts()).toEqual({ done: 0, notDone: 0, unknown: 1 });
     expect(history.sent[0]!.settledMs).toBe(Number.POSITIVE_INFINITY);
   });
 
-  it('notes when a tag was sent and settled, and when it was acknowledged', () => {
+  it('records when a tag was sent, settled and acknowledged', () => {
     const { clock, history } = historyAt();
     clock.ms = 5;
     const [first, second] = [history.send('r1', 'k'), history.send('r2', 'k')];

@@ -1,25 +1,25 @@
-/** The history of a run: what was asked, when, and what became of it. */
+/** Records every append of a run, with its times and its outcome. */
 import type { Outcome } from './appending/appender.js';
 
-/** One tag that was sent to be appended to a key. */
+/** One append of a tag to a key. */
 export interface SentTag {
-  /** No two are alike, and each ends in a semicolon: so a value is a list of tags. */
+  /** Unique, and ends in a semicolon, so that a value can be split into its tags. */
   readonly tag: string;
   readonly key: string;
   readonly sentMs: number;
-  /** When its outcome came; infinite while there is none. */
+  /** When the outcome arrived; infinite while the append is in flight. */
   readonly settledMs: number;
   readonly outcome: Outcome;
 }
 
 type Settling = { -readonly [name in keyof SentTag]: SentTag[name] };
 
-const underWay: Outcome = { type: 'unknown', reason: 'under way' };
+const underWay: Outcome = { type: 'unknown', reason: 'in flight' };
 
 export class History {
-  /** In the order of sending. */
+  /** All appends, in the order in which they were sent. */
   readonly sent: SentTag[] = [];
-  /** When each acknowledgement came, in ascending order. */
+  /** The time of each acknowledgement, ascending. */
   readonly acknowledgedMs: number[] = [];
   readonly #nowMs: () => number;
   readonly #counts = new Map<string, number>();
@@ -29,7 +29,7 @@ export class History {
     this.#nowMs = nowMs;
   }
 
-  /** The next tag of a worker, sent now. */
+  /** Records that a worker sends its next tag now. */
   send(worker: string, key: string): SentTag {
     const count = (this.#counts.get(worker) ?? 0) + 1;
     this.#counts.set(worker, count);
@@ -44,7 +44,7 @@ export class History {
     return sent;
   }
 
-  /** The outcome of a tag, once. */
+  /** Records the outcome of an append. Call it once per tag. */
   settle(sent: SentTag, outcome: Outcome): void {
     const settling: Settling = sent;
     settling.outcome = outcome;
@@ -54,14 +54,14 @@ export class History {
     this.#lastMs.set(workerOf(sent), settling.settledMs);
   }
 
-  /** When a worker last had an acknowledgement; before all time if it had none. */
+  /** Returns the time of a worker's last acknowledgement, or -Infinity. */
   lastMsOf(worker: string): number {
     return this.#lastMs.get(worker) ?? Number.NEGATIVE_INFINITY;
   }
 
   /**
-   * How many tags of the workers whose names begin with `prefix` have each outcome; those without
-   * one count as unknown.
+   * Counts the outcomes of workers whose names start with `prefix`. Appends in flight count as
+   * unknown.
    */
   counts(prefix = ''): Readonly<Record<Outcome['type'], number>> {
     const counts = { done: 0, notDone: 0, unknown: 0 };

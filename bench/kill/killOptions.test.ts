@@ -24,7 +24,7 @@ describe('the options', () => {
     });
   });
 
-  it('are taken as they are given', () => {
+  it('are parsed from the arguments', () => {
     const words = ['--rounds', '2', '--repeats=0', '--seconds=1', '--seed=7', '--pause=0'];
     const changes = ['--members', '--change-seconds=600'];
     const cases = ['--case=slow-syncs', '--case', 'faults', '--kills=1'];
@@ -41,7 +41,7 @@ describe('the options', () => {
     });
   });
 
-  it('are refused in one line, with what would be taken', () => {
+  it('are rejected with a message that names the valid values', () => {
     expect(parseOptions(['--rounds=many'])).toBe(
       "--rounds takes a whole number from 0 to 1000, not 'many'",
     );

@@ -1,8 +1,11 @@
-/** The options of the command line. */
+/** Command-line options of the kill test. */
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { type CaseName, killCases } from './cases/killCases.js';
 
-/** With every fault, with changes of members, with moves of slots, or kills of leaders alone. */
+/**
+ * A scenario: all faults, membership changes, slot moves, or leader kills under an adverse
+ * condition.
+ */
 export type RunName = 'faults' | 'members' | 'shards' | CaseName;
 
 const runNames: readonly RunName[] = [
@@ -13,41 +16,41 @@ const runNames: readonly RunName[] = [
 ];
 
 export interface KillOptions {
-  /** What is to be played, in this order. */
+  /** The scenarios to run, in order. */
   readonly runs: readonly RunName[];
-  /** How often the leader is killed. */
+  /** Number of leader kills in the `faults` scenario. */
   readonly rounds: number;
-  /** How often each of the other faults comes. */
+  /** Number of rounds of each other fault. */
   readonly repeats: number;
-  /** How often the leader is killed in each case, and in etcd as often. */
+  /** Number of leader kills under each adverse condition, for raftchart and for etcd. */
   readonly kills: number;
-  /** How long servers stay stopped, or followers down. */
+  /** How long servers stay suspended or followers stay down. */
   readonly seconds: number;
-  /** How long members change, or slots move, while servers are killed. */
+  /** Duration of the membership changes or slot moves under kills. */
   readonly changeSeconds: number;
-  /** Decides which tag goes to which key, which follower is hit, and how long all is well. */
+  /** Seeds the choice of keys, of followers and of the delays between rounds. */
   readonly seed: number;
-  /** How long each connection waits after an answer, ms. */
+  /** Delay between a response and the connection's next request. */
   readonly pauseMs: number;
-  /** The folder in which the plot is written. */
+  /** Output folder for the plot. */
   readonly plot: string | undefined;
 }
 
 export const usage = [
   'npm run test:kill -- [options]',
   '',
-  '  --rounds N    how often the leader is killed (20)',
-  '  --repeats N   how often each of the other faults comes (3)',
-  '  --kills N     how often the leader is killed in each case, and in etcd as often (3)',
-  '  --seconds N   how long servers stay stopped, or followers down (3)',
-  '  --change-seconds N  how long members change, or slots move, under kills (60)',
-  '  --seed N      which keys, which followers, how long between the rounds (1)',
-  '  --pause MS    how long each connection waits after an answer (5)',
-  '  --plot DIR    write what was measured and the plot, light and dark, to this folder',
-  '  --case NAME   play this alone; may be given several times:',
-  caseLine('faults', 'every fault, with nothing else the matter'),
-  caseLine('members', 'members are replaced, added and removed; --members says the same'),
-  caseLine('shards', 'slots move between three groups; --shards says the same'),
+  '  --rounds N    number of leader kills (20)',
+  '  --repeats N   number of rounds of each other fault (3)',
+  '  --kills N     number of leader kills in each case, for raftchart and for etcd (3)',
+  '  --seconds N   how long servers stay suspended or followers stay down (3)',
+  '  --change-seconds N  duration of membership changes or slot moves under kills (60)',
+  '  --seed N      seed for keys, followers and delays between rounds (1)',
+  '  --pause MS    delay between a response and the next request (5)',
+  '  --plot DIR    write the measurements and the light and dark plots to this folder',
+  '  --case NAME   run only this case; may be repeated:',
+  caseLine('faults', 'every fault, on an otherwise healthy cluster'),
+  caseLine('members', 'members are replaced, added and removed; same as --members'),
+  caseLine('shards', 'slots move between three groups; same as --shards'),
   ...Object.entries(killCases).map(([name, { what }]) => caseLine(name, what)),
 ].join('\n');
 
@@ -55,7 +58,6 @@ function caseLine(name: string, what: string): string {
   return `                ${name.padEnd(12)} ${what}`;
 }
 
-/** As `parseArgs` has them. */
 const known = {
   rounds: { type: 'string', default: '20' },
   repeats: { type: 'string', default: '3' },
@@ -70,7 +72,7 @@ const known = {
   plot: { type: 'string' },
 } satisfies NonNullable<ParseArgsConfig['options']>;
 
-/** What the words ask for; a line that says what is wrong with them where something is. */
+/** Returns the options, or an error message if the arguments are invalid. */
 export function parseOptions(words: readonly string[]): KillOptions | string {
   try {
     const { values } = parseArgs({
@@ -104,7 +106,7 @@ export function parseOptions(words: readonly string[]): KillOptions | string {
   }
 }
 
-/** Those with the names, in the order in which they are played. */
+/** Returns the named scenarios in execution order. Throws on an unknown name. */
 function runsNamed(names: readonly string[]): readonly RunName[] {
   const unknown = names.find((name) => !runNames.some((known) => known === name));
   if (unknown === undefined) return runNames.filter((name) => names.includes(name));

@@ -1,4 +1,4 @@
-/** What is drawn by the seed of a run: beside those of sim/chance.ts, for its `draw`. */
+/** Ids of the kill test's random streams for `draw`, distinct from those in sim/chance.ts. */
 export const killPurposes = {
   quiet: 100,
   follower: 101,

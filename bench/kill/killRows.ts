@@ -5,23 +5,23 @@
 import { countsPerBin, type Gap } from './gaps.js';
 import type { RoundGaps } from './roundGaps.js';
 
-/** What a row shows of the time around its kill, ms. */
+/** The time window that a row shows around its kill. */
 export const span = { binMs: 10, beforeMs: 250, afterMs: 1_500 } as const;
 
-/** One kill; times are ms since it happened. */
+/** One leader kill, as stored in kill.jsonl. Times are in ms since the kill. */
 export interface KillRow {
   readonly number: number;
-  /** How many appends were acknowledged in each bin; the first begins `beforeMs` before. */
+  /** Acknowledged appends per bin. The first bin starts `beforeMs` before the kill. */
   readonly counts: readonly number[];
-  /** The longest time without any. */
+  /** The longest interval without an acknowledgement. */
   readonly gap: Gap;
-  /** When the killed server was back and had caught up. */
+  /** When the killed server had restarted and caught up. */
   readonly wholeMs: number;
-  /** Who led before, and after. */
+  /** The leaders before and after the kill. */
   readonly leaders: readonly [string, string];
 }
 
-/** The rounds that killed the leader. `acknowledgedMs` is ascending. */
+/** Returns a row for each round that killed the leader. `acknowledgedMs` must be ascending. */
 export function killRows(
   acknowledgedMs: readonly number[],
   gaps: readonly RoundGaps[],
@@ -41,18 +41,18 @@ export function killRows(
   }));
 }
 
-/** A row a line. */
+/** Serializes the rows as JSON Lines. */
 export function rowsText(rows: readonly KillRow[]): string {
   return rows.map((row) => `${JSON.stringify(row)}\n`).join('');
 }
 
-/** What {@link rowsText} has written. */
+/** Parses the output of {@link serializeRows}. */
 export function rowsOf(text: string): readonly KillRow[] {
   const lines = text.split('\n').filter((line) => line !== '');
   return lines.map((line) => JSON.parse(line) as KillRow);
 }
 
-/** A row ends with its round: what comes then is the next kill. */
+/** Returns the number of bins in a row, which ends when the next round begins. */
 function binsUntil(endedMs: number): number {
   return Math.floor((span.beforeMs + Math.min(endedMs, span.afterMs)) / span.binMs);
 }

@@ -14,29 +14,27 @@ import {
 } from './rounds.js';
 import { StallWatch } from './stallWatch.js';
 
-/** How many rounds there are, and how long they take. */
 export interface RunOptions extends PlanOptions {
-  /** How long servers stay stopped, or followers down. */
+  /** How long servers stay suspended or followers stay down. */
   readonly seconds: number;
 }
 
-/** A round that may not be over. */
+/** A round whose fault is over, but whose end time is not known yet. */
 type Begun = Omit<Round, 'endedMs' | 'stallMs'>;
 
-/** How long the load goes on after the last round, ms. */
+/** How long the load continues after the last round. */
 const lastMs = 500;
 
-/** What a run is made of. */
 export interface KillSite {
   readonly cluster: KillableServers;
   readonly workers: Workers;
-  /** The clock of the history, ms. */
+  /** The history's clock. */
   readonly nowMs: () => number;
-  /** Told of each round when it is over. */
+  /** Called when a round ends. */
   readonly onRound: (round: Round) => void;
 }
 
-/** Plays all rounds; rejects where the cluster does not recover, saying what was waited for. */
+/** Runs all rounds. Rejects if the cluster does not recover from a fault. */
 export async function killRun(site: KillSite, options: RunOptions): Promise<Round[]> {
   const watch = new StallWatch();
   const rounds: Round[] = [];

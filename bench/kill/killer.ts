@@ -1,17 +1,17 @@
-/** Kills one server after another while members change, or slots move. */
+/** Periodically kills and restarts a random server while members change or slots move. */
 
 import { sleep } from '../../cli/polling.js';
 import { draw } from '../../sim/chance.js';
 import type { ServerNumber } from './killableServers.js';
 import { killPurposes } from './killPurposes.js';
 
-/** Who can be killed by then, and started again at once. */
+/** The part of a cluster that the killer needs. */
 export interface Victims {
   readonly running: readonly ServerNumber[];
   restart(server: ServerNumber): Promise<void>;
 }
 
-/** From one kill to the next, ms: each server is back long before, so a majority is, too. */
+/** Long enough for a killed server to recover, so that a majority stays up. */
 const everyMs = 5_000;
 const lookMs = 100;
 
@@ -32,7 +32,7 @@ export class Killer {
     return this.#kills;
   }
 
-  /** Answers when the last that was killed has been started again. */
+  /** Resolves once the last killed server has been restarted. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#working;

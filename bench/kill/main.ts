@@ -1,6 +1,25 @@
 /**
- * Kills, stops and restarts the servers of a cluster under load, and verifies that nothing
- * acknowledged is lost. docs/kill.md says what is promised; a broken promise makes it exit with 1.
+ * The kill test: crash testing of real `raftchart serve` processes, in the style of Jepsen.
+ *
+ * Workers append unique tags to a few keys, through ioredis and the native client (appending/), and
+ * record each outcome as done, not done or unknown (history.ts). Meanwhile a scenario injects
+ * faults. At the end, the keys are read through every server and checked (verify.ts).
+ *
+ * Scenarios:
+ * - faultRun.ts kills or suspends the leader, followers, a majority and all servers (trial.ts).
+ * - members/ adds, removes and replaces servers, first without and then with kills.
+ * - shards/ moves slots between groups under kills, and checks counters and transactions instead of
+ *   tags.
+ * - cases/ kills leaders under an adverse condition, and compares the downtime with etcd's.
+ *
+ * Guarantees checked: an acknowledged append is present exactly once and in real-time order; an
+ * append reported as not done is absent; nothing is acknowledged without a majority; and gaps in
+ * acknowledgements are bounded (roundGaps.ts). A violation gives exit code 1, and the servers' data
+ * and logs are kept. docs/kill.md has the details.
+ *
+ * Limits: all servers run on one machine. SIGKILL does not drop the page cache, so power loss is
+ * not tested, and neither are network partitions; the simulator covers both. The seed fixes the
+ * random choices, but not the timing, so a run cannot be replayed.
  */
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +32,7 @@ import { type KillOptions, parseOptions, type RunName, usage } from './killOptio
 import { membersRun } from './members/membersRun.js';
 import { shardsRun } from './shards/shardsRun.js';
 
-/** Answers the lines of the promises that were broken. */
+/** Returns a line for each violated guarantee. */
 async function run(
   name: RunName,
   options: KillOptions,
@@ -47,13 +66,13 @@ async function main(words: readonly string[]): Promise<number> {
   const load = loadavg()[0]!.toFixed(1);
   print(`Machine: ${availableParallelism()} processors, load average ${load} in the last minute`);
   print('');
-  for (const line of broken) print(`BROKEN  ${line}`);
+  for (const line of broken) print(`VIOLATED  ${line}`);
   if (broken.length > 0) {
     keepBenchFolder(folder);
     print(`Data and logs of the servers: ${folder}`);
     return 1;
   }
-  print('All promises were kept.');
+  print('All guarantees held.');
   return 0;
 }
 

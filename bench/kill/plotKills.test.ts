@@ -15,7 +15,7 @@ function round(number: number, fault: Fault = 'kill leader'): Round {
   return { ...plan, ...noted, beganMs, endedMs: beganMs + roundMs };
 }
 
-/** A few acknowledgements a millisecond, but none for 300 ms after each kill. */
+/** Plots three acknowledgements per ms, with a gap of 300 ms after each kill. */
 function plotted(rounds: readonly Round[], theme = themes.light): string {
   const times = Array.from({ length: (rounds.length + 2) * roundMs * 3 }, (_, i) => i / 3);
   const isGap = (ms: number) => ms % roundMs > 0 && ms % roundMs < 300;
@@ -26,37 +26,35 @@ function plotted(rounds: readonly Round[], theme = themes.light): string {
 const twenty = Array.from({ length: 20 }, (_, i) => round(i + 1));
 
 describe('the plot', () => {
-  it('has a labelled row with its gap for each kill of the leader, and no other', () => {
+  it('has one labelled row with its gap for each leader kill', () => {
     const text = plotted([...twenty, round(21, 'stop leader')]);
     expect(text.match(/>kill \d+</gu)).toHaveLength(20);
     expect(text.match(/>300 ms</gu)).toHaveLength(20);
     expect(text.match(/class="ink"/gu)).toHaveLength(20);
   });
 
-  it('is the same for the same run, small, and loads nothing', () => {
+  it('is deterministic, small and self-contained', () => {
     const text = plotted(twenty);
     expect(plotted(twenty)).toBe(text);
     expect(text.length).toBeLessThan(100_000);
     expect(text).not.toMatch(/<script|href|url\(|@import|NaN|undefined/u);
   });
 
-  it('can be read aloud', () => {
+  it('has a text alternative for screen readers', () => {
     const text = plotted(twenty);
-    expect(text).toMatch(
-      /<title id="title">kill -9 of the leader, 20 times: .*300 ms in the median/u,
-    );
+    expect(text).toMatch(/<title id="title">kill -9 of the leader, 20 times: .*median 300 ms/u);
     expect(text).toContain('Kill 7: nothing acknowledged for 300 ms.');
     expect(text).toContain('role="img" aria-labelledby="title description"');
   });
 
-  it('differs between light and dark in nothing but its colours', () => {
+  it('differs between light and dark only in its colours', () => {
     const withoutColours = (text: string) => text.replaceAll(/#[0-9a-f]{6}/gu, '');
     const [light, dark] = [plotted(twenty), plotted(twenty, themes.dark)];
     expect(light).not.toBe(dark);
     expect(withoutColours(light)).toBe(withoutColours(dark));
   });
 
-  it('is drawn of a single kill, and of a time without acknowledgements', () => {
+  it('handles a single kill, and a run without acknowledgements', () => {
     const one = round(1);
     expect(plotted([one])).toContain('kill -9 of the leader, once');
     expect(plotKills(killRows([], gapsOfRounds([one], [])), themes.light)).not.toMatch(
@@ -64,7 +62,7 @@ describe('the plot', () => {
     );
   });
 
-  it('cuts a row off where the next kill comes', () => {
+  it('ends a row at the next kill', () => {
     const [first, second] = [round(1), { ...round(2), beganMs: 3_000, endedMs: 5_000 }];
     const text = plotted([{ ...first, endedMs: 3_000 }, second]);
     const widths = [...text.matchAll(/ d="M0 0([^"]*)z"/gu)].map(([, path = '']) =>
@@ -73,7 +71,7 @@ describe('the plot', () => {
     expect(widths).toEqual([125, 175]);
   });
 
-  it('is that of the measurement beside it, in the documents', () => {
+  it('in the docs matches the measurements stored beside it', () => {
     const at = (name: string) =>
       readFileSync(new URL(`../../docs/pictures/${name}`, import.meta.url), 'utf8');
     const rows = rowsOf(at('kill.jsonl'));

@@ -1,6 +1,7 @@
 /**
- * Draws the kills of the leader as SVG: a row for each, side by side with the others from a quarter
- * of a second before to one and a half after, with the acknowledgements per 10 ms.
+ * Plots the leader kills as SVG: one row per kill, with the acknowledgements per 10 ms from 0.25 s
+ * before the kill to 1.5 s after it. The rows are also stored as JSON Lines, so the plot can be
+ * redrawn.
  */
 
 import { median, percentile } from '../percentile.js';
@@ -10,7 +11,7 @@ import type { PlotTheme } from './plotTheme.js';
 
 const { binMs, beforeMs, afterMs } = span;
 
-/** Where things lie, in pixels. */
+/** Layout, in pixels. */
 const width = 960;
 const left = 84;
 const right = 92;
@@ -20,10 +21,10 @@ const curveHeight = 21;
 const bottom = 56;
 const msWidth = (width - left - right) / (beforeMs + afterMs);
 
-/** The picture of all kills. It loads nothing: no font, script or image. */
+/** Returns a self-contained SVG, without external fonts, scripts or images. */
 export function plotKills(kills: readonly KillRow[], theme: PlotTheme): string {
   const counts = kills.flatMap((kill) => kill.counts);
-  // The few that are higher are cut off: they would make the rest small.
+  // Clips the top 1 % of the counts, which would flatten the rest.
   const most = Math.max(1, percentile(Float64Array.from(counts).sort(), 99));
   const height = top + kills.length * rowHeight + bottom;
   const { title, figures } = wordsOf(kills);
@@ -52,8 +53,8 @@ function wordsOf(kills: readonly KillRow[]) {
   return {
     title: `kill -9 of the leader, ${times}`,
     figures:
-      `appends acknowledged per ${binMs} ms, each row one kill; without any: ` +
-      `${medianMs.toFixed(0)} ms in the median, ${longestMs.toFixed(0)} ms at most`,
+      `appends acknowledged per ${binMs} ms, one row per kill; gap: median ` +
+      `${medianMs.toFixed(0)} ms, longest ${longestMs.toFixed(0)} ms`,
   };
 }
 
@@ -82,8 +83,8 @@ function rowOf(kill: KillRow, most: number, base: number): string[] {
 }
 
 /**
- * The outline of the counts, each one unit wide and at most `most` high, in whole numbers: that
- * keeps it short.
+ * Returns the outline of the histogram in integer units, which keeps the path short. Bars are
+ * clipped at `countMax`.
  */
 function skyline(counts: readonly number[], most: number): string {
   let path = 'M0 0';
@@ -113,8 +114,9 @@ function axis(base: number, most: number): string[] {
         `+${ms / 1_000} s</text>`,
     ),
     `<circle class="whole" cx="${left + 3}" cy="${base + 38}" r="3"/>`,
-    `<text class="label" x="${left + 14}" y="${base + 42}">the killed server is back, and has ` +
-      `caught up; a full row is ${most} and more in ${binMs} ms</text>`,
+    `<text class="label" x="${left + 14}" y="${base + 42}">the killed server has ` +
+      `restarted and caught up; full height is ${most} or more appends per ${binMs} ` +
+      'ms</text>',
   ];
 }
 

@@ -1,21 +1,20 @@
-/** The colours of the plot, light and dark. */
+/** Colours of the benchmark plots. */
 
-/** By what it paints. */
 export interface PlotTheme {
   readonly paper: string;
   readonly text: string;
   readonly hint: string;
   readonly rule: string;
-  /** The acknowledgements. */
+  /** The acknowledgement histogram. */
   readonly ink: string;
-  /** A kill, and the gap behind it. */
+  /** The kill marker and the gap's label. */
   readonly kill: string;
   readonly gap: string;
-  /** The end of a recovery. */
+  /** The marker for a completed recovery. */
   readonly whole: string;
 }
 
-/** Both themes; their names go into those of the files. */
+/** The keys become part of the plots' file names. */
 export const themes: Readonly<Record<'light' | 'dark', PlotTheme>> = {
   light: {
     paper: '#ffffff',

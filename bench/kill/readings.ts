@@ -1,15 +1,15 @@
 /**
- * Readings: all values, read through each server and with each server as the leader. Any server
- * passes a read on to the leader, so what it holds itself is seen only while it leads.
+ * Reads the final values through every server. Followers forward reads, so a server's own state is
+ * visible only while it leads; leaders are therefore killed until each server has led.
  */
 import { Redis } from 'ioredis';
 import { type KillableServers, numberOf, type ServerNumber } from './killableServers.js';
 import type { Reading } from './verifyReadings.js';
 
-/** So often another leader is sought; each time, either of two servers is elected. */
+/** Maximum number of leader kills. Each one elects either of the two other servers. */
 const changesMax = 20;
 
-/** Reads `keys` through every server, then through each of them while it leads. */
+/** Reads `keys` through every server, and again through each server while it leads. */
 export async function takeReadings(
   cluster: KillableServers,
   keys: readonly string[],

@@ -8,14 +8,14 @@ function round(fault: Fault, beganMs: number, endedMs: number): Round {
   return { ...plan, ...noted, beganMs, endedMs };
 }
 
-/** One acknowledgement every 10 ms, but for the gaps. */
+/** Returns one acknowledgement every 10 ms, except during the gaps. */
 function acknowledgements(toMs: number, ...gaps: readonly (readonly [number, number])[]): number[] {
   const all = Array.from({ length: toMs / 10 + 1 }, (_, i) => i * 10);
   return all.filter((ms) => gaps.every(([from, to]) => ms <= from || ms >= to));
 }
 
 describe('the gaps of the rounds', () => {
-  it('belong to the round whose fault came before', () => {
+  it('belong to the round of the preceding fault', () => {
     const rounds = [round('kill leader', 1_000, 3_000), round('stop follower', 3_000, 5_000)];
     const acknowledged = acknowledgements(5_000, [1_000, 1_300], [2_000, 2_150], [3_500, 3_560]);
     const [first, second] = gapsOfRounds(rounds, acknowledged);
@@ -25,22 +25,22 @@ describe('the gaps of the rounds', () => {
     expect(second!.reported).toEqual([]);
   });
 
-  it('are as they have to be', () => {
+  it('pass within the limits', () => {
     const acknowledged = acknowledgements(5_000, [1_000, 1_490]);
     const gaps = gapsOfRounds([round('kill leader', 1_000, 5_000)], acknowledged);
     expect(medianGapMs(gaps)).toBe(490);
     expect(verifyGaps(gaps)).toEqual([]);
   });
 
-  it('break a promise when their median is too long', () => {
+  it('fail if their median is too long', () => {
     const acknowledged = acknowledgements(5_000, [1_000, 1_500]);
     const gaps = gapsOfRounds([round('stop leader', 1_000, 5_000)], acknowledged);
     expect(verifyGaps(gaps)).toEqual([
-      'the median gap without a leader is 500 ms, and has to be below 500',
+      'the median gap without a leader is 500 ms; it must be below 500',
     ]);
   });
 
-  it('break a promise when one is too long, with what the load itself has to do with it', () => {
+  it('fail if one is too long, and the message includes the stall of the load', () => {
     const acknowledged = acknowledgements(9_000, [1_000, 1_000 + longestMsMax + 10]);
     const gaps = gapsOfRounds([round('stop follower', 1_000, 9_000)], acknowledged);
     expect(verifyGaps(gaps)).toEqual([
@@ -48,7 +48,7 @@ describe('the gaps of the rounds', () => {
     ]);
   });
 
-  it('may be long where no majority is up', () => {
+  it('may be long while no majority is up', () => {
     const acknowledged = acknowledgements(9_000, [1_000, 6_000]);
     for (const fault of ['kill followers', 'kill all'] as const) {
       const gaps = gapsOfRounds([round(fault, 1_000, 9_000)], acknowledged);

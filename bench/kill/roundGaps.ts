@@ -1,29 +1,30 @@
-/** Which gap each round has caused, and whether the gaps are as short as they have to be. */
+/**
+ * Attributes gaps in acknowledgements to rounds, and checks them against the availability limits.
+ */
 import { defaultSettings } from '../../machines/settings.js';
 import { median } from '../percentile.js';
 import { type Gap, gapMs, gapsWithin, longestGap } from './gaps.js';
 import type { Fault, Round } from './rounds.js';
 
-/** Shorter gaps are not reported, ms, unless they are the longest of their round. */
+/** Shorter gaps are reported only if they are the longest of their round. */
 export const reportedMsMin = 100;
-/** The median over the rounds that take the leader away has to be below, ms. */
+/** Limit for the median gap of the rounds that remove the leader. */
 export const medianMsMax = 500;
-/** None may be longer: twice the longest election timeout, and a little, ms. */
+/** Limit for any gap: twice the maximum election timeout, plus a margin. */
 export const longestMsMax = 2 * defaultSettings.electionTimeoutMaxMs + 200;
 
-/** A round with its gaps. */
 export interface RoundGaps {
   readonly round: Round;
   readonly longest: Gap;
-  /** Its gaps of at least `reportedMsMin`, in their order. */
+  /** The round's gaps of at least `reportedMsMin`, in order. */
   readonly reported: readonly Gap[];
 }
 
-/** What the faults ask of gaps: the others take the majority away, and have long ones. */
+/** Only these faults have gap limits. The others remove the majority, so long gaps are expected. */
 const takesLeader: ReadonlySet<Fault> = new Set(['kill leader', 'stop leader']);
 const isBounded: ReadonlySet<Fault> = new Set([...takesLeader, 'stop follower']);
 
-/** The gaps that end in each round. `acknowledgedMs` is ascending. */
+/** Returns the gaps that end in each round. `acknowledgedMs` must be ascending. */
 export function gapsOfRounds(
   rounds: readonly Round[],
   acknowledgedMs: readonly number[],
@@ -35,7 +36,9 @@ export function gapsOfRounds(
   }));
 }
 
-/** The median of the gaps where the leader was taken away, ms; nothing where it never was. */
+/**
+ * Returns the median gap of the rounds that removed the leader, or undefined if there were none.
+ */
 export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
   const ms = gaps
     .filter(({ round }) => takesLeader.has(round.fault))
@@ -43,15 +46,15 @@ export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
   return ms.length === 0 ? undefined : median(ms);
 }
 
-/** A line for each promise about gaps that was broken. */
+/** Returns a line for each exceeded gap limit. */
 export function verifyGaps(gaps: readonly RoundGaps[]): readonly string[] {
   const medianMs = medianGapMs(gaps) ?? 0;
   const tooLong = gaps.filter(
     ({ round, longest }) => isBounded.has(round.fault) && gapMs(longest) > longestMsMax,
   );
   const medianLine =
-    `the median gap without a leader is ${medianMs.toFixed(0)} ms, ` +
-    `and has to be below ${medianMsMax}`;
+    `the median gap without a leader is ${medianMs.toFixed(0)} ms; it must be below ` +
+    `${medianMsMax}`;
   return [
     ...(medianMs < medianMsMax ? [] : [medianLine]),
     ...tooLong.map(

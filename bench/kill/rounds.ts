@@ -1,12 +1,12 @@
-/** The rounds of a run: which fault comes when, and what is noted of each. */
+/** Plans the rounds of a trial, one fault each, and defines what is recorded per round. */
 import { draw } from '../../sim/chance.js';
 import { killPurposes } from './killPurposes.js';
 
 /**
- * What is done to the servers. *Kill* is `kill -9` and a start right after; where a majority is
- * killed, though not all, it stays down for a while. *Stop* is SIGSTOP: the machine hangs.
- * *Overrule* kills the followers, then the leader with all that it has logged alone, and starts it
- * when the others have elected: that part of its log has to go.
+ * *Kill* is SIGKILL followed by a restart; if a majority but not all servers are killed, they stay
+ * down for a while. *Stop* is SIGSTOP. *Overrule* kills the followers, later the leader, and
+ * restarts the leader only after the others have elected, so its uncommitted entries must be
+ * truncated.
  */
 export type Fault =
   | 'kill leader'
@@ -17,7 +17,7 @@ export type Fault =
   | 'kill majority'
   | 'kill all';
 
-/** In the order in which they come, after the kills of the leader. */
+/** These run in order, after the leader kills. */
 const otherFaults: readonly Fault[] = [
   'stop leader',
   'stop follower',
@@ -27,45 +27,42 @@ const otherFaults: readonly Fault[] = [
   'kill all',
 ];
 
-/** One fault that is to come. */
 export interface PlannedRound {
   readonly fault: Fault;
-  /** From 1, among those with this fault. */
+  /** Counts the rounds with this fault, from 1. */
   readonly number: number;
-  /** For how long all is well before it, ms. */
+  /** Fault-free time before the round. */
   readonly quietMs: number;
-  /** Which follower it hits, where it hits one: 0 or 1. */
+  /** Which follower to target, if the fault targets one: 0 or 1. */
   readonly follower: number;
 }
 
-/** One fault that has been, and all until the next. Times are those of the history, ms. */
+/** A completed round, from its fault to the next. Times are on the history's clock. */
 export interface Round extends PlannedRound {
-  /** Just before the signal. */
+  /** Just before the first signal. */
   readonly beganMs: number;
   /** When the next round began, or the load ended. */
   readonly endedMs: number;
-  /** Who led before and after, and in which term. */
+  /** The leader and term before and after the fault. */
   readonly before: string;
   readonly after: string;
-  /** When no majority was up, if it was so on purpose. */
+  /** The interval in which a majority was deliberately kept down. */
   readonly outage?: Span;
   /** When all servers had caught up. */
   readonly wholeMs: number;
-  /** The longest stall of the event loop that makes the load, ms: so much of a gap may be its. */
+  /** The load generator's longest event-loop stall, which may account for part of a gap. */
   readonly stallMs: number;
 }
 
-/** From one time to another, ms. */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** How many rounds there are. */
 export interface PlanOptions {
-  /** How often the leader is killed. */
+  /** Number of leader kills. */
   readonly rounds: number;
-  /** How often each of the other faults comes. */
+  /** Number of rounds of each other fault. */
   readonly repeats: number;
   readonly seed: number;
 }
@@ -73,7 +70,7 @@ export interface PlanOptions {
 const quietMsMin = 1_200;
 const quietMsMax = 1_600;
 
-/** The rounds in their order: the same for the same options. */
+/** Returns the rounds in order. The result is deterministic for the same options. */
 export function plannedRounds({ rounds, repeats, seed }: PlanOptions): readonly PlannedRound[] {
   const faults = [
     ...Array.from({ length: rounds }, (): Fault => 'kill leader'),

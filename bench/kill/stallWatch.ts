@@ -1,6 +1,4 @@
-/**
- * Watches the event loop of this process: while it stalls, nothing is sent and nothing is heard.
- */
+/** Measures event-loop stalls of this process, during which the load neither sends nor receives. */
 
 const periodMs = 5;
 
@@ -13,7 +11,7 @@ export class StallWatch {
     this.#timer = setInterval(() => this.#tick(), periodMs);
   }
 
-  /** The longest stall since it was last asked, ms. */
+  /** Returns the longest stall since the previous call. */
   takeLongestMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;

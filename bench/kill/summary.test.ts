@@ -19,18 +19,18 @@ function gaps(fault: Fault, number: number, ms: number, more: readonly number[] 
 describe('the summary', () => {
   it('has a line for each round', () => {
     expect(roundLine(gaps('kill leader', 3, 251), 4_000)).toBe(
-      'kill leader 3      s1 in 2 -> s2 in 3    gap   251 ms  whole after 0.70 s  ' +
-        'stall  12 ms  2,000 a second',
+      'kill leader 3      s1 in 2 -> s2 in 3    gap   251 ms  recovered after 0.70 s  ' +
+        'stall  12 ms  2,000 per second',
     );
   });
 
-  it('has the median and the longest gap of each fault, and the round of that', () => {
+  it('has the median and the longest gap of each fault, and the round of the longest', () => {
     const kills = [300, 200, 250].map((ms, i) => gaps('kill leader', i + 1, ms));
     const lines = summaryLines(new History(() => 0), [...kills, gaps('kill all', 1, 1_800)]);
     expect(lines).toContainEqual(expect.stringMatching(/^kill leader +3 +250 +300 +1$/u));
     expect(lines).toContainEqual(expect.stringMatching(/^kill all +1 +1800 +1800 +1$/u));
     expect(lines).toContainEqual(
-      expect.stringMatching(/^Median where the leader was taken away: 250 /u),
+      expect.stringMatching(/^Median after the loss of a leader: 250 /u),
     );
     expect(lines).toContain('Longest stall of the load itself: 12 ms');
   });
@@ -40,12 +40,12 @@ describe('the summary', () => {
     expect(lines.at(-1)).toBe('  kill leader 1: 300 ms (from 0 ms on), 150 ms (from 1000 ms on)');
   });
 
-  it('counts outcomes, and says which promise was never put to the test', () => {
+  it('counts outcomes, and names those that never occurred', () => {
     const history = new History(() => 0);
     history.settle(history.send('r1', 'k'), { type: 'done' });
     const [redis, clerk, untested] = summaryLines(history, []);
     expect(redis).toBe('ioredis: 1 acknowledged, 0 not done, 0 unknown');
     expect(clerk).toBe('Clerk: 0 acknowledged, 0 not done, 0 unknown');
-    expect(untested).toMatch(/nothing was answered not done, nothing was unknown/u);
+    expect(untested).toMatch(/no append was rejected, no outcome was unknown/u);
   });
 });

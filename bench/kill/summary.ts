@@ -1,4 +1,4 @@
-/** What a run came to, as lines: one a round while it plays, and a summary at the end. */
+/** Formats the kill test's output: a line per round, and a final summary. */
 import { tableLines } from '../table.js';
 import { type Gap, gapMs } from './gaps.js';
 import type { History } from './history.js';
@@ -11,10 +11,10 @@ import {
 } from './roundGaps.js';
 import type { Fault, Round } from './rounds.js';
 
-/** What the names of workers begin with, and how these append. */
+/** Maps the prefix of a worker's name to the client that it uses. */
 export const ways = { r: 'ioredis', c: 'Clerk' } as const;
 
-/** A line for a round that is over. */
+/** Formats a completed round, in which `count` appends were acknowledged. */
 export function roundLine({ round, longest }: RoundGaps, count: number): string {
   const { fault, number, before, after, beganMs, wholeMs, endedMs, stallMs } = round;
   const perSecond = whole(Math.round((count / (endedMs - beganMs)) * 1_000));
@@ -22,13 +22,12 @@ export function roundLine({ round, longest }: RoundGaps, count: number): string 
     `${fault} ${number}`.padEnd(17),
     `${before} -> ${after}`.padEnd(20),
     `gap ${gapMs(longest).toFixed(0).padStart(5)} ms`,
-    `whole after ${((wholeMs - beganMs) / 1_000).toFixed(2)} s`,
+    `recovered after ${((wholeMs - beganMs) / 1_000).toFixed(2)} s`,
     `stall ${stallMs.toFixed(0).padStart(3)} ms`,
-    `${perSecond} a second`,
+    `${perSecond} per second`,
   ].join('  ');
 }
 
-/** The summary of all rounds. */
 export function summaryLines(history: History, gaps: readonly RoundGaps[]): string[] {
   const medianMs = medianGapMs(gaps);
   const stallMs = Math.max(0, ...gaps.map(({ round }) => round.stallMs));
@@ -42,22 +41,25 @@ export function summaryLines(history: History, gaps: readonly RoundGaps[]): stri
     '',
     ...(medianMs === undefined
       ? []
-      : [`Median where the leader was taken away: ${medianMs.toFixed(0)} (${asked})`]),
+      : [`Median after the loss of a leader: ${medianMs.toFixed(0)} (${asked})`]),
     `Longest stall of the load itself: ${stallMs.toFixed(0)} ms`,
     ...furtherGaps(gaps),
   ];
 }
 
-/** A promise about what never came about was kept for nothing, which a reader should know. */
+/**
+ * Formats the outcome counts, and warns if an outcome never occurred, since its guarantee was then
+ * not tested.
+ */
 export function countLines(history: History): string[] {
   const { notDone, unknown } = history.counts();
   const missing = [
-    ...(notDone > 0 ? [] : ['nothing was answered not done']),
-    ...(unknown > 0 ? [] : ['nothing was unknown']),
+    ...(notDone > 0 ? [] : ['no append was rejected']),
+    ...(unknown > 0 ? [] : ['no outcome was unknown']),
   ];
   return [
     ...Object.entries(ways).map(([way, name]) => `${name}: ${countsText(history.counts(way))}`),
-    ...(missing.length === 0 ? [] : [`What this run did not try: ${missing.join(', ')}`]),
+    ...(missing.length === 0 ? [] : [`Not covered by this run: ${missing.join(', ')}`]),
   ];
 }
 
@@ -85,7 +87,7 @@ function gapRows(gaps: readonly RoundGaps[]): string[][] {
   });
 }
 
-/** A line for each round with more than one gap that is worth a report. */
+/** Returns a line for each round with more than one reportable gap. */
 function furtherGaps(gaps: readonly RoundGaps[]): string[] {
   const lines = gaps
     .filter(({ reported }) => reported.length > 1)

@@ -1,4 +1,7 @@
-/** One cluster under load through all its rounds, and what clients have seen of it. */
+/**
+ * Runs a trial: keeps a cluster under load, injects one fault per round, and records what clients
+ * observe.
+ */
 import { waitFor } from '../../cli/polling.js';
 import { Workers } from './appending/workers.js';
 import { countsPerBin } from './gaps.js';
@@ -11,24 +14,22 @@ import { roundLine } from './summary.js';
 
 export type Print = (line: string) => void;
 
-/** A cluster that has elected acknowledges something by then, ms. */
+/** Timeout for the first acknowledgement. */
 const firstMsMax = 60_000;
 
-/** All that a trial has shown. */
 export interface Trial {
   readonly history: History;
   readonly gaps: readonly RoundGaps[];
 }
 
-/** What a trial needs to be told. */
 export interface TrialOptions extends RunOptions {
-  /** How long each connection waits after an answer, ms. */
+  /** Delay between a response and the connection's next request. */
   readonly pauseMs: number;
 }
 
 /**
- * Plays the rounds on a cluster that is founded, with a line for each. `append` has workers begin,
- * and says who they are. Rejects where the cluster does not recover, saying what was waited for.
+ * Runs the rounds on a running cluster, and prints a line for each. `startWorkers` adds the workers
+ * and returns their description. Rejects if the cluster does not recover.
  */
 export async function trial(
   cluster: KillableServers,

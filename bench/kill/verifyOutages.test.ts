@@ -12,14 +12,14 @@ function sent(sentMs: number, settledMs: number, type: 'done' | 'unknown' = 'don
 const linesOf = (...tags: SentTag[]) => verifyOutages(tags, [outage]);
 
 describe('while no majority is up', () => {
-  it('nothing that is sent may be acknowledged', () => {
+  it('no new append may be acknowledged', () => {
     expect(linesOf(sent(1_001, 1_002))).toEqual([
-      'no majority, no acknowledgement: broken 1 times: a.1;, sent 1.0 ms and acknowledged ' +
-        '2.0 ms after the majority was gone',
+      'no acknowledgement without a majority: violated 1 times: a.1;, sent 1.0 ms and ' +
+        'acknowledged 2.0 ms after the majority was gone',
     ]);
   });
 
-  it('what a majority had before may be heard a little later, and no more', () => {
+  it('an earlier append may be acknowledged only within the grace period', () => {
     expect(linesOf(sent(990, 1_000 + graceMs))).toEqual([]);
     expect(linesOf(sent(990, 1_001 + graceMs))).toHaveLength(1);
   });
@@ -28,7 +28,7 @@ describe('while no majority is up', () => {
     expect(linesOf(sent(1_001, 2_000, 'unknown'), sent(1_001, 4_001), sent(0, 999))).toEqual([]);
   });
 
-  it('each outage counts for itself', () => {
+  it('each outage is checked separately', () => {
     const tags = [sent(1_001, 1_002), sent(1_003, 1_004)];
     const later = { fromMs: 9_000, toMs: 10_000 };
     expect(verifyOutages(tags, [outage, later])).toHaveLength(1);

@@ -3,12 +3,12 @@ import type { SentTag } from './history.js';
 import type { Span } from './rounds.js';
 
 /**
- * An answer that was given just before may be read so much later, ms: it lies in a socket, and the
- * event loop that reads it is busy.
+ * An acknowledgement sent just before an outage may be read this much later, because it waits in a
+ * socket while the event loop is busy.
  */
 export const graceMs = 500;
 
-/** A line for each outage in which something was acknowledged that a majority cannot have had. */
+/** Returns a line for each outage during which an append was acknowledged without a majority. */
 export function verifyOutages(
   sent: readonly SentTag[],
   outages: readonly Span[],
@@ -21,8 +21,9 @@ export function verifyOutages(
       (ms - outage.fromMs).toFixed(1),
     );
     return [
-      `no majority, no acknowledgement: broken ${wrong.length} times: ${first.tag}, ` +
-        `sent ${sentAt} ms and acknowledged ${acknowledgedAt} ms after the majority was gone`,
+      `no acknowledgement without a majority: violated ${wrong.length} times: ` +
+        `${first.tag}, sent ${sentAt} ms and acknowledged ${acknowledgedAt} ms after the ` +
+        'majority was gone',
     ];
   });
 }

@@ -11,33 +11,33 @@ const late = tag('b.1;', { type: 'unknown', reason: 'hung up' });
 const reading = (by: string, value: string): Reading => ({ by, values: new Map([['k', value]]) });
 
 describe('readings', () => {
-  it('are fine when all say the same, and keep the promises', () => {
+  it('pass if they agree and violate no guarantee', () => {
     expect(verifyReadings([a], [reading('s1', 'a.1;'), reading('s2', 'a.1;')])).toEqual([]);
   });
 
-  it('may grow by what was unknown', () => {
+  it('may grow by appends with unknown outcome', () => {
     expect(verifyReadings([a, late], [reading('s1', 'a.1;'), reading('s2', 'a.1;b.1;')])).toEqual(
       [],
     );
   });
 
-  it('may not lose or move what was read before', () => {
-    const wrong = 's2: not what was read before (s1): k';
+  it('may not lose or reorder tags that were read before', () => {
+    const wrong = 's2: differs from the previous reading (s1): k';
     const readings = (value: string) => [reading('s1', 'a.1;b.1;'), reading('s2', value)];
     expect(verifyReadings([a, late], readings('a.1;'))).toEqual([wrong]);
     expect(verifyReadings([a, late], readings('b.1;a.1;'))).toEqual([wrong]);
   });
 
-  it('are each verified, and the line says whose it was', () => {
+  it('are each verified, and a violation names the server', () => {
     const [line, ...others] = verifyReadings(
       [a],
       [reading('s1', 'a.1;'), reading('s2', 'a.1;a.1;')],
     );
-    expect(line).toBe('s2: applied once: broken 1 times: a.1; in k, again');
+    expect(line).toBe('s2: applied once: violated 1 times: a.1; in k, again');
     expect(others).toEqual([]);
   });
 
-  it('say the same once when they break the same', () => {
+  it('report a violation once if they are identical', () => {
     expect(verifyReadings([a], [reading('s1', ''), reading('s2', '')])).toHaveLength(1);
   });
 });

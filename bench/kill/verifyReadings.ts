@@ -2,16 +2,16 @@
 import type { SentTag } from './history.js';
 import { verifyTags } from './verifyTags.js';
 
-/** All values, as one server answered them. */
+/** All values, as read through one server. */
 export interface Reading {
-  /** Through which server, and who led. */
+  /** Names the server and the leader at the time. */
   readonly by: string;
   readonly values: ReadonlyMap<string, string>;
 }
 
 /**
- * A line for each promise that a reading breaks. A later reading may hold more than an earlier one
- * (something of unknown outcome that came late), and nothing else.
+ * Returns a line for each guarantee that a reading violates. A later reading may only extend an
+ * earlier one, which happens when an append with unknown outcome commits late.
  */
 export function verifyReadings(
   sent: readonly SentTag[],
@@ -28,7 +28,7 @@ export function verifyReadings(
     if (keys.length === 0) return wrong;
     return [
       ...wrong,
-      `${reading.by}: not what was read before (${before!.by}): ${keys.join(', ')}`,
+      `${reading.by}: differs from the previous reading (${before!.by}): ${keys.join(', ')}`,
     ];
   });
 }

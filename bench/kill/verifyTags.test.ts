@@ -14,8 +14,8 @@ function sent(tag: string, outcome: Outcome, [sentMs, settledMs] = [0, 10], key 
 const broken = (tags: readonly SentTag[], value: string) =>
   verifyTags(tags, new Map([['k', value]])).map(({ promise }) => promise);
 
-describe('the verdict', () => {
-  it('is clean where each acknowledged tag stands once', () => {
+describe('verifying tags', () => {
+  it('passes if each acknowledged tag occurs once', () => {
     expect(broken([sent('a.1;', done), sent('b.1;', done)], 'b.1;a.1;')).toEqual([]);
   });
 
@@ -24,58 +24,58 @@ describe('the verdict', () => {
     expect(broken([sent('a.1;', unknown)], 'a.1;')).toEqual([]);
   });
 
-  it('misses an acknowledged tag that is lost, and says when it was acknowledged', () => {
+  it('detects a lost tag, and reports when it was acknowledged', () => {
     const [breach] = verifyTags([sent('a.1;', done, [0, 1_234])], new Map([['k', '']]));
     expect(breach).toEqual({
-      promise: 'acknowledged is kept',
-      line: 'acknowledged is kept: broken 1 times: a.1; in k, acknowledged at 1.234 s',
+      promise: 'acknowledged tags are present',
+      line: 'acknowledged tags are present: violated 1 times: a.1; in k, acknowledged at 1.234 s',
     });
   });
 
-  it('misses it where the key itself is lost', () => {
+  it('detects a lost key', () => {
     expect(verifyTags([sent('a.1;', done)], new Map())).toHaveLength(1);
   });
 
-  it('finds what was applied twice, whatever its outcome', () => {
+  it('detects a tag that was applied twice, whatever its outcome', () => {
     expect(broken([sent('a.1;', done)], 'a.1;a.1;')).toEqual(['applied once']);
     expect(broken([sent('a.1;', unknown)], 'a.1;a.1;')).toEqual(['applied once']);
   });
 
-  it('finds what was answered not done, and is there', () => {
-    expect(broken([sent('a.1;', notDone)], 'a.1;')).toEqual(['not done is not there']);
+  it('detects a rejected append that took effect', () => {
+    expect(broken([sent('a.1;', notDone)], 'a.1;')).toEqual(['rejected appends are absent']);
     expect(broken([sent('a.1;', notDone)], '')).toEqual([]);
   });
 
-  it('finds what was never sent, or to another key, or stands there in part', () => {
-    expect(broken([], 'a.1;')).toEqual(['nothing out of nowhere']);
+  it('detects a tag that was never sent, was sent to another key, or is truncated', () => {
+    expect(broken([], 'a.1;')).toEqual(['only sent tags are present']);
     const other = sent('a.1;', unknown, [0, 10], 'other');
-    expect(broken([other], 'a.1;')).toEqual(['nothing out of nowhere']);
-    expect(broken([sent('a.1;', unknown)], 'a.1')).toEqual(['nothing out of nowhere']);
+    expect(broken([other], 'a.1;')).toEqual(['only sent tags are present']);
+    expect(broken([sent('a.1;', unknown)], 'a.1')).toEqual(['only sent tags are present']);
   });
 
-  it('finds what ends elsewhere than its answer said', () => {
+  it('detects a tag that does not end at the returned length', () => {
     const tags = [sent('a.1;', unknown), sent('b.1;', { type: 'done', length: 4 })];
     expect(broken(tags, 'b.1;a.1;')).toEqual([]);
-    expect(broken(tags, 'a.1;b.1;')).toEqual(['answered where it stands']);
+    expect(broken(tags, 'a.1;b.1;')).toEqual(['the returned length matches']);
   });
 
-  it('finds what was sent after an acknowledgement, and stands before it', () => {
+  it('detects a tag that precedes one acknowledged before it was sent', () => {
     const tags = [sent('a.1;', done, [0, 10]), sent('a.2;', unknown, [11, 20])];
     expect(broken(tags, 'a.1;a.2;')).toEqual([]);
-    expect(broken(tags, 'a.2;a.1;')).toEqual(['in the order of real time']);
+    expect(broken(tags, 'a.2;a.1;')).toEqual(['real-time order']);
   });
 
-  it('asks for no order among those that were under way together, or had no answer', () => {
+  it('requires no order for concurrent or unacknowledged appends', () => {
     const together = [sent('a.1;', done, [0, 10]), sent('b.1;', done, [5, 15])];
     expect(broken(together, 'b.1;a.1;')).toEqual([]);
     const unanswered = [sent('a.1;', unknown, [0, 10]), sent('b.1;', done, [15, 20])];
     expect(broken(unanswered, 'b.1;a.1;')).toEqual([]);
   });
 
-  it('keeps to one line a promise, with a few examples', () => {
+  it('reports one line per guarantee, with a few examples', () => {
     const tags = Array.from({ length: 9 }, (_, i) => sent(`a.${i};`, done));
     const [breach, ...others] = verifyTags(tags, new Map());
     expect(others).toEqual([]);
-    expect(breach!.line).toMatch(/^acknowledged is kept: broken 9 times: a\.0; .*; …$/u);
+    expect(breach!.line).toMatch(/^acknowledged tags are present: violated 9 times: a\.0; .*; …$/u);
   });
 });

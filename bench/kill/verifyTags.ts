@@ -1,35 +1,35 @@
 /**
- * Verifies what was read at the end against the history: the promises of docs/guarantees.md, as far
- * as values that were only appended to can show them.
+ * Checks the final values against the history of appends: the guarantees of docs/guarantees.md, as
+ * far as append-only values can show them.
  */
 import { brokenLine } from './brokenLine.js';
 import type { SentTag } from './history.js';
 
-/** A promise that was broken, in one line. */
+/** A violated guarantee and its one-line description. */
 export interface Breach {
   readonly promise: Law;
   readonly line: string;
 }
 
 type Law =
-  | 'acknowledged is kept'
+  | 'acknowledged tags are present'
   | 'applied once'
-  | 'not done is not there'
-  | 'nothing out of nowhere'
-  | 'answered where it stands'
-  | 'in the order of real time';
+  | 'rejected appends are absent'
+  | 'only sent tags are present'
+  | 'the returned length matches'
+  | 'real-time order';
 
 /** An occurrence of a tag in a value. */
 interface Place {
   readonly tag: string;
   readonly key: string;
-  /** The length of the value up to the end of the tag. */
+  /** The offset of the tag's end in the value. */
   readonly end: number;
 }
 
 /**
- * What is wrong with the values by key, a line for each promise that was broken; nothing if all is
- * well. A tag of unknown outcome may stand there once or not at all.
+ * Returns the guarantees that `values` violates. A tag with unknown outcome may occur once or not
+ * at all.
  */
 export function verifyTags(
   sent: readonly SentTag[],
@@ -44,18 +44,18 @@ export function verifyTags(
     return found?.key === place.key ? found : undefined;
   };
   const wrong: Record<Law, readonly string[]> = {
-    'acknowledged is kept': sent
+    'acknowledged tags are present': sent
       .filter(({ tag, outcome }) => outcome.type === 'done' && !seen.has(tag))
       .map(({ tag, key, settledMs }) => `${tag} in ${key}, acknowledged at ${seconds(settledMs)}`),
     'applied once': repeated(places).map(({ tag, key }) => `${tag} in ${key}, again`),
-    'not done is not there': places
+    'rejected appends are absent': places
       .filter((place) => known(place)?.outcome.type === 'notDone')
       .map(({ tag, key }) => `${tag} in ${key}`),
-    'nothing out of nowhere': places
+    'only sent tags are present': places
       .filter((place) => known(place) === undefined)
       .map(({ tag, key }) => `${JSON.stringify(tag)} in ${key}, never sent there`),
-    'answered where it stands': places.flatMap((place) => misplaced(place, known(place))),
-    'in the order of real time': byKey.flatMap((ofKey) =>
+    'the returned length matches': places.flatMap((place) => misplaced(place, known(place))),
+    'real-time order': byKey.flatMap((ofKey) =>
       overtaken(ofKey.flatMap((place) => known(place) ?? [])),
     ),
   };
@@ -72,7 +72,7 @@ function placesIn(key: string, value: string): Place[] {
   });
 }
 
-/** All occurrences of tags but the first of each. */
+/** Returns every occurrence of a tag except its first. */
 function repeated(places: readonly Place[]): Place[] {
   const seen = new Set<string>();
   return places.filter(({ tag }) => {
@@ -82,18 +82,18 @@ function repeated(places: readonly Place[]): Place[] {
   });
 }
 
-/** The answer to an append is the length of the value with it: there the tag has to end. */
+/** APPEND returns the new length of the value, so the tag must end at that offset. */
 function misplaced({ end }: Place, sent: SentTag | undefined): string[] {
   if (sent?.outcome.type !== 'done') return [];
   const { length = end } = sent.outcome;
   return length === end
     ? []
-    : [`${sent.tag} in ${sent.key}, answered ${length} and ends at ${end}`];
+    : [`${sent.tag} in ${sent.key}, returned ${length} but ends at ${end}`];
 }
 
 /**
- * What was acknowledged before another was sent has to stand before it: `inValue` is what stands in
- * one value, in its order.
+ * Checks real-time order: a tag that was acknowledged before another was sent must precede it.
+ * `inValue` lists the tags of one value in order.
  */
 function overtaken(inValue: readonly SentTag[]): string[] {
   let earliest: SentTag | undefined;

@@ -1,6 +1,6 @@
 /**
- * A text file that grows as far as it is told: words of which some come often and most seldom, as
- * in any language, in lines of twelve; the same in each run.
+ * Generates a deterministic text file of any size, with a skewed word frequency like natural
+ * language.
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 
@@ -21,7 +21,7 @@ export class GeneratedText {
     writeFileSync(path, '');
   }
 
-  /** Has at least so many bytes from now on, and at most some 100,000 more. */
+  /** Appends text until the file has at least `bytes`. It overshoots by at most about 100 kB. */
   growTo(bytes: number): void {
     while (this.#bytes < bytes) {
       const block = this.#block();
@@ -45,7 +45,7 @@ export class GeneratedText {
     return Array.from({ length }, of).join('');
   }
 
-  /** From 0 to 1. */
+  /** Returns a pseudo-random number in [0, 1). */
   #next(): number {
     this.#state = (Math.imul(this.#state, 1_103_515_245) + 12_345) >>> 0;
     return this.#state / 2 ** 32;

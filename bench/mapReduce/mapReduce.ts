@@ -1,9 +1,8 @@
 /**
- * Word count over generated text (500 MB, or as many as an argument says): by `mapreduce run` with
- * one worker and with two, with the app that ships and with one in the four lines that everybody
- * writes, by `tr | sort | uniq -c`, and by one plain Node process. All take turns on one machine,
- * and have to come to the same counts; of each its best turn counts, as others can only take time
- * from it.
+ * Measures word count on generated text (500 MB, or the size argument in MB). It compares
+ * `mapreduce run` with one and two workers, for the built-in app and a naive one, against `tr |
+ * sort | uniq -c` and a plain Node process. All must produce the same counts. The best round of
+ * each counts, since noise only adds time.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -17,16 +16,19 @@ import { GeneratedText } from './generatedText.js';
 
 const defaultMegabytes = 500;
 const rounds = 3;
-/** By how much a second worker has to help at least: it starts as slowly for any input. */
+/**
+ * The required speedup from a second worker. It is lower for small inputs, where startup time
+ * dominates.
+ */
 const speedUpMin = (megabytes: number): number => (megabytes < 2_000 ? 1.5 : 1.7);
 
-/** Prints the table; answers whether every target was met. Throws where the counts differ. */
+/** Prints the table, and returns whether every target was met. Throws if the counts differ. */
 export async function run(print: (line: string) => void, megabytes = defaultMegabytes) {
   const folder = makeBenchFolder();
   const text = join(folder, 'text.txt');
   new GeneratedText(text).growTo(megabytes * 1e6);
-  print(`Word count over ${figure(megabytes)} MB of generated text, the best of ${rounds} turns`);
-  // What is still on its way to the disk would make those slower that come first.
+  print(`Word count over ${figure(megabytes)} MB of generated text, best of ${rounds} rounds`);
+  // Flushes the generated file, whose writeback would slow down the first contenders.
   execFileSync('sync');
   const fourLines = fileURLToPath(new URL('wordCountInFourLines.js', import.meta.url));
   const jobs = ['wordCount', fourLines].flatMap((app) =>
@@ -54,12 +56,12 @@ export async function run(print: (line: string) => void, megabytes = defaultMega
   );
 }
 
-/** In the order of the contenders. Throws where their counts differ. */
+/** Returns each contender's fastest run. Throws if their counts differ. */
 function bestOf(contenders: readonly (() => Row)[]): Row[] {
   const all = Array.from({ length: rounds }, () => contenders.map((run) => run()));
   const [{ counts }] = all[0] as [Row];
   for (const row of all.flat()) {
-    if (row.counts !== counts) throw new Error(`${row.title} has other counts`);
+    if (row.counts !== counts) throw new Error(`${row.title} produced different counts`);
   }
   return contenders.map((_, place) =>
     all.map((round) => round[place]!).reduce((one, row) => (row.seconds < one.seconds ? row : one)),
@@ -69,7 +71,7 @@ function bestOf(contenders: readonly (() => Row)[]): Row[] {
 interface Row {
   readonly title: string;
   readonly seconds: number;
-  /** Word, blank and number a line, sorted. */
+  /** One `word count` pair per line, sorted. */
   readonly counts: string;
 }
 

@@ -1,10 +1,8 @@
 /**
- * The memory of a job while its input grows from 1 MB to 2 GB (or to as many MB as an argument
- * says): the most that any worker has had, and the process that coordinates them. All of it is
- * drawn as `docs/pictures/mapreduce-memory.svg`, unless the input was to end earlier.
+ * Measures the peak memory of a job's workers and coordinator for inputs from 1 MB to 2 GB (or up
+ * to the size argument in MB). A full run redraws `docs/pictures/mapreduce-memory.svg`.
  *
- * Needs Linux, which tells the most that a process has had, some 10 GB of disk, and a quarter of an
- * hour.
+ * Needs Linux, about 10 GB of disk and 15 minutes.
  */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +18,7 @@ import { ResidentPeaks } from './residentPeaks.js';
 const megabytesOfInput = [1, 10, 100, 500, 1_000, 2_000];
 const picture = 'docs/pictures/mapreduce-memory.svg';
 
-/** What --memory-bytes is by default, and what docs/mapreduce.md allows besides, MB. */
+/** The default of --memory-bytes, plus the overhead that docs/mapreduce.md allows. */
 const bound = 67 + 160;
 
 const apps = [
@@ -30,11 +28,11 @@ const apps = [
 ] as const;
 
 interface Measured extends MemoryPoint {
-  /** The process that coordinates, MB. */
+  /** Peak memory of the coordinating `mapreduce run` process. */
   readonly run: number;
 }
 
-/** Prints a line for each job and a table; answers whether all workers kept within the bound. */
+/** Prints a line per job and a table. Returns whether all workers stayed within the limit. */
 export async function run(print: (line: string) => void, megabytesMax = Infinity) {
   const folder = makeBenchFolder();
   const path = join(folder, 'text.txt');
@@ -46,7 +44,7 @@ export async function run(print: (line: string) => void, megabytesMax = Infinity
     for (const [app, title] of apps) {
       const one = await job(app, path, megabytes, folder);
       measured.get(title)!.push(one);
-      print(`  ${title}, ${figure(megabytes)} MB: ${figure(one.worker)} MB a worker`);
+      print(`  ${title}, ${figure(megabytes)} MB: ${figure(one.worker)} MB per worker`);
     }
   }
   const rows = sizes.map((megabytes, at) => [
@@ -57,7 +55,7 @@ export async function run(print: (line: string) => void, megabytesMax = Infinity
     }),
   ]);
   const header = ['input', ...apps.flatMap(([, title]) => [title, 'run'])];
-  print('  The most memory of a worker and of `run`, MB');
+  print('  Peak memory of a worker and of `run`, MB');
   for (const line of tableLines(header, rows)) print(`  ${line}`);
   const series: readonly MemorySeries[] = [...measured].map(([title, points]) => ({
     title,
@@ -72,7 +70,7 @@ export async function run(print: (line: string) => void, megabytesMax = Infinity
   return most <= bound;
 }
 
-/** Runs one, and leaves nothing of it. */
+/** Runs one job, measures its memory and removes its output. */
 async function job(
   app: string,
   text: string,
@@ -88,7 +86,7 @@ async function job(
   const peaks = new ResidentPeaks(child.pid!);
   const code = await child.ended;
   const { own, children } = peaks.stop();
-  if (code !== 0) throw new Error(`the job has ended with ${code}:\n${child.output()}`);
+  if (code !== 0) throw new Error(`the job exited with ${code}:\n${child.output()}`);
   rmSync(out, { recursive: true });
   return { megabytes, worker: children / 1e6, run: own / 1e6 };
 }

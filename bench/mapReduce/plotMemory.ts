@@ -1,31 +1,33 @@
 /**
- * Draws how much memory the workers of jobs have had, by the size of the input, as SVG: light or
- * dark as whoever looks at it has chosen.
+ * Plots the peak memory of workers against the input size, as an SVG that follows the viewer's
+ * colour scheme.
  */
 import { type PlotTheme, themes } from '../kill/plotTheme.js';
 
 export interface MemoryPoint {
-  /** Of the input. */
+  /** The input size. */
   readonly megabytes: number;
-  /** The most that any worker has had, MB. */
+  /** The highest peak memory of any worker, in MB. */
   readonly worker: number;
 }
 
-/** One app. */
+/** The measurements of one app. */
 export interface MemorySeries {
   readonly title: string;
   readonly points: readonly MemoryPoint[];
 }
 
-/** Where things lie, in pixels. */
+/** Layout, in pixels. */
 const size = { width: 960, height: 460 } as const;
 const area = { left: 84, right: 720, top: 96, bottom: 396 } as const;
-/** The highest value of the axis, MB, and its marks. */
+/** The top of the memory axis, in MB. */
 const memoryMax = 300;
 const memoryMarks = [0, 100, 200, 300];
 const labelHeight = 20;
 
-/** The sizes of the first series are the marks of the axis. It loads nothing. */
+/**
+ * Returns a self-contained SVG. The input sizes of the first series become the ticks of the x axis.
+ */
 export function plotMemory(series: readonly MemorySeries[], bound: number): string {
   const sizes = series[0]!.points.map(({ megabytes }) => megabytes);
   const x = logarithmic(sizes[0]!, sizes.at(-1)!);
@@ -78,7 +80,7 @@ function grid(sizes: readonly number[], x: Scale): string[] {
   ];
 }
 
-/** What memory would be if all of the input were in it. */
+/** Draws a reference curve: the memory needed to hold the whole input. */
 function input(sizes: readonly number[], x: Scale): string {
   const [from, steps] = [sizes[0]!, 40];
   const path = Array.from({ length: steps + 1 }, (_, step) => {
@@ -109,7 +111,7 @@ function curve(points: readonly MemoryPoint[], at: number, x: Scale): string {
   return `<g class="series s${at}"><path d="M${path}"/>${dots.join('')}</g>`;
 }
 
-/** Beside the ends of the curves, but none over another. */
+/** Places a label at the end of each curve, without overlaps. */
 function labels(series: readonly MemorySeries[]): string[] {
   const ends = series
     .map(({ title, points }, at) => ({ title, at, worker: points.at(-1)!.worker }))

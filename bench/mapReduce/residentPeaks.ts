@@ -1,13 +1,13 @@
 /** The most memory that processes have had, as Linux counts it. */
 import { readFileSync } from 'node:fs';
 
-/** How often is looked: what a process had at most is known to the kernel until it is gone. */
+/** The kernel forgets a process's peak memory when it exits, so it must be sampled often. */
 const lookMs = 20;
 
-/** Watches a process, and the processes that it starts itself. */
+/** Tracks the peak resident memory (VmHWM) of a process and its direct children. */
 export class ResidentPeaks {
   readonly #pid: number;
-  /** By process id. */
+  /** Peak memory by process id. */
   readonly #bytes = new Map<number, number>();
   readonly #timer: NodeJS.Timeout;
 
@@ -16,7 +16,9 @@ export class ResidentPeaks {
     this.#timer = setInterval(() => this.#look(), lookMs);
   }
 
-  /** Ends it. Bytes: of the process, and the most of those that it has started. */
+  /**
+   * Stops sampling. Returns the peak of the process and the highest peak of its children, in bytes.
+   */
   stop(): { readonly own: number; readonly children: number } {
     clearInterval(this.#timer);
     const own = this.#bytes.get(this.#pid) ?? 0;
@@ -36,7 +38,7 @@ function childrenOf(pid: number): readonly number[] {
   return (read(`/proc/${pid}/task/${pid}/children`).match(/\d+/gu) ?? []).map(Number);
 }
 
-/** Empty where the process is gone. */
+/** Returns an empty string if the process has exited. */
 function read(path: string): string {
   try {
     return readFileSync(path, 'utf8');

@@ -1,4 +1,4 @@
-/** Word count as everybody writes it, in four lines. */
+/** A naive four-line word count. */
 import type { MapReduceApp } from '../../services/mapReduce/app.js';
 
 export const wordCountInFourLines: MapReduceApp<number> = {

@@ -1,7 +1,6 @@
 /**
- * Word count as a plain program would do it, for comparison. `node
- * dist/bench/mapReduce/wordCountPlain.js FILE` reads the file as a stream and counts in a Map, in
- * one process.
+ * Baseline word count in one process, which streams a file and counts in a Map. Usage: `node
+ * dist/bench/mapReduce/wordCountPlain.js FILE`.
  */
 import { createReadStream } from 'node:fs';
 import process from 'node:process';

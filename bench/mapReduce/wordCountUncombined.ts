@@ -1,4 +1,4 @@
-/** Word count without `combine`, and a pair for each word that occurs: all that can be spilled. */
+/** Word count without `combine`. It emits a pair per word, which maximizes spilling. */
 import type { MapReduceApp } from '../../services/mapReduce/app.js';
 
 export const wordCountUncombined: MapReduceApp<number> = {

@@ -8,7 +8,7 @@ import { allKeys } from '../cluster/workload.js';
 import type { KillCluster } from '../kill/killCluster.js';
 import { leaderPort } from './groupsView.js';
 
-/** The keys of the bench that are in the slots of a group. */
+/** Returns the benchmark keys that hash to a group's slots. */
 export function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[] {
   return allKeys.filter((key) => {
     const slot = keySlot(new TextEncoder().encode(key));
@@ -16,7 +16,10 @@ export function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly s
   });
 }
 
-/** Opens a load on each group, which share what is outstanding. */
+/**
+ * Opens a load on each group's leader, as a cluster-aware client would. The loads divide
+ * `outstanding` evenly.
+ */
 export async function openGroupLoad(
   cluster: KillCluster,
   groups: readonly ShardGroupReport[],
@@ -38,13 +41,13 @@ export async function openGroupLoad(
   };
 }
 
-/** What several drives at a time came to; latencies are those of the slowest. */
+/** Combines the results of concurrent loads. Latencies are those of the slowest. */
 function together(drives: readonly Drive[]): Drive {
   const most = (figure: keyof Drive) => Math.max(...drives.map((drive) => drive[figure]));
   return {
     operations: drives.reduce((sum, { operations }) => sum + operations, 0),
     seconds: most('seconds'),
-    // All of them are driven by this one process.
+    // All loads run in this process, so each reports the CPU time of all.
     cpuSeconds: most('cpuSeconds'),
     p50Ms: most('p50Ms'),
     p99Ms: most('p99Ms'),

@@ -1,4 +1,6 @@
-/** What the bench asks a process about its groups, and how it has slots moved. */
+/**
+ * Helpers for benchmarks of sharded clusters: query the groups, move slots, and find keys by slot.
+ */
 
 import { waitFor } from '../../cli/polling.js';
 import type { ShardGroupReport, ShardsReport } from '../../services/kv/hosting/shardsReport.js';
@@ -12,12 +14,12 @@ import { keysIn } from './keysIn.js';
 const settledMsMax = 60_000;
 
 /**
- * Answers the groups once each has its slots, nothing is on its way, and the processes share the
- * leaders.
+ * Waits until every group owns its planned slots and the leaders are spread over the processes, and
+ * returns the groups.
  */
 export function settledGroups(cluster: KillCluster): Promise<readonly ShardGroupReport[]> {
   const { clientPorts, groups: count } = cluster;
-  return waitFor('slots and leaders at rest', settledMsMax, async () => {
+  return waitFor('slots and leaders to settle', settledMsMax, async () => {
     const groups = await groupsAt(clientPorts[0]!);
     const leaders = new Set(groups.map(({ leaderId }) => leaderId));
     const isShared = leaders.size === Math.min(count, clientPorts.length);
@@ -25,7 +27,7 @@ export function settledGroups(cluster: KillCluster): Promise<readonly ShardGroup
   });
 }
 
-/** The groups, as the process says that takes clients at `port`. */
+/** Fetches the groups from the process with this Redis port. */
 export async function groupsAt(port: number): Promise<readonly ShardGroupReport[]> {
   return (await reportAt(port)).groups;
 }
@@ -34,14 +36,14 @@ function reportAt(port: number): Promise<ShardsReport> {
   return ask(port, 'SHARDS');
 }
 
-/** The port of the process that leads a group. */
+/** Returns the Redis port of the process that leads a group. */
 export function leaderPort({ clientPorts }: KillCluster, { leaderId }: ShardGroupReport): number {
   return clientPorts[numberOf(leaderId!)]!;
 }
 
 /**
- * Answers what has slots moved, with all done beforehand that is no part of it; and that answers
- * when all of them are there, with how long it took, ms.
+ * Does the untimed setup of a move. The returned function performs the move and resolves with its
+ * duration in ms.
  */
 export async function preparedMove(
   cluster: KillCluster,
@@ -58,8 +60,8 @@ export async function preparedMove(
 }
 
 /**
- * Changes the plan, and answers the groups when they are as it says. Each look asks all of them,
- * and takes processor time from what is measured: so it looks only after `nearlyThere`.
+ * Changes the plan, waits until it is carried out, and returns the groups. Each poll queries all
+ * groups and takes CPU from the measurement, so polling starts only after `waitUntilNearlyDone`.
  */
 export async function changePlan(
   cluster: KillCluster,
@@ -69,14 +71,14 @@ export async function changePlan(
   const port = cluster.clientPorts[0]!;
   const { number } = await ask<ShardConfiguration>(port, 'PLAN', JSON.stringify(event));
   await nearlyThere?.();
-  return waitFor('slots at rest', settledMsMax, async () => {
+  return waitFor('the slots to settle', settledMsMax, async () => {
     const { plan, groups } = await reportAt(port);
-    // The process may not have heard of the new plan yet.
+    // The process may not have received the new plan yet.
     return plan >= number && groups.every(isSettled) ? groups : undefined;
   });
 }
 
-/** Answers when a process leads the slot of a key: until then it says `MOVED`, and asks nobody. */
+/** Waits until the process serves the key's slot. Until then it replies `MOVED`, which is cheap. */
 async function served(port: number, key: string): Promise<void> {
   const client = new RespClient(port);
   try {
@@ -98,7 +100,8 @@ async function ask<T>(port: number, ...words: readonly string[]): Promise<T> {
   const client = new RespClient(port);
   try {
     const reply = await client.command('RAFTCHART', ...words);
-    if (reply.type !== 'bulk') throw new Error(`RAFTCHART ${words[0]} answered no text`);
+    if (reply.type !== 'bulk')
+      throw new Error(`RAFTCHART ${words[0]} did not return a bulk string`);
     return JSON.parse(new TextDecoder().decode(reply.bytes)) as T;
   } finally {
     client.close();

@@ -4,7 +4,7 @@ import { latin1Bytes } from '../../services/kv/store/latin1.js';
 import type { Shards } from '../../services/shards/shardRanges.js';
 import { keyName } from '../cluster/workload.js';
 
-/** The first so many. */
+/** Returns the first `count` benchmark keys that hash into a slot range. */
 export function keysIn({ first, last }: Shards, count: number): string[] {
   const keys: string[] = [];
   for (let number = 0; keys.length < count; number++) {

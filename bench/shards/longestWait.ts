@@ -8,17 +8,24 @@ import { RespClient } from '../cluster/respClient.js';
 
 const pauseMs = 10;
 
+/**
+ * Probes availability: writes some keys at a low rate, and tracks the longest time between two
+ * responses.
+ */
 export class LongestWait {
   readonly #working: readonly Promise<void>[];
   #longestMs = 0;
   #isStopped = false;
 
-  /** One client for each key, at the process with this port. */
+  /** Opens one connection per key to the process at `port`. */
   constructor(port: number, keys: readonly string[]) {
     this.#working = keys.map((key) => this.#work(port, key));
   }
 
-  /** The longest time without an answer since it was last asked, with the pause, ms. */
+  /**
+   * Returns the longest time between two responses since the previous call, including the probe
+   * interval.
+   */
   takeMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;

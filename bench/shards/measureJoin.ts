@@ -6,7 +6,10 @@ import { changePlan, settledGroups } from './groupsView.js';
 
 const movedMax = Math.ceil(slotCount / 3);
 
-/** Has the third group leave, and join again. Answers a line if the target is missed. */
+/**
+ * Removes the third group and adds it again, and counts the slots that move. Returns a line if too
+ * many do.
+ */
 export async function measureJoin(
   cluster: KillCluster,
   print: (line: string) => void,

@@ -1,4 +1,6 @@
-/** What moving 100,000 keys costs while clients write: how fast, and what they notice. */
+/**
+ * Measures the speed of moving 100,000 keys between groups, and its effect on concurrent writes.
+ */
 
 import { sleep } from '../../cli/polling.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
@@ -13,7 +15,7 @@ import { keysIn } from './keysIn.js';
 import { LongestWait } from './longestWait.js';
 
 const movingKeys = 100_000;
-/** These slots stay where they are, and are written to. */
+/** These slots do not move, and receive the concurrent writes. */
 const staying = { first: 12_288, last: slotCount - 1 };
 const moving = { first: 0, last: staying.first - 1 };
 const outstanding = 16;
@@ -25,10 +27,10 @@ const calmMs = 1_000;
  */
 const thresholds = { speedupMin: 1.8, unavailablePercentMax: 5 };
 
-/** So many moves are timed, after the first, and as many are watched for refusals. */
+/** Number of timed moves after the first, and also of moves that are probed for unavailability. */
 const repeats = 4;
 
-/** Has the keys moved, and answers how long that took, ms. */
+/** Performs a move, and resolves with its duration in ms. */
 type Move = () => Promise<number>;
 
 interface Measured {
@@ -38,8 +40,8 @@ interface Measured {
 }
 
 /**
- * Moves the keys there and back a few times. Prints a table, and answers a line for each target
- * that is missed by the moves after the first, whose code has yet to be compiled.
+ * Moves the keys back and forth, prints a table, and returns a line for each missed target. The
+ * first move warms up the JIT and does not count.
  */
 export async function measureMove(
   cluster: KillCluster,
@@ -50,7 +52,7 @@ export async function measureMove(
   const [group] = await settledGroups(cluster);
   const port = leaderPort(cluster, group!);
   const keys = keysIn(moving, movingKeys);
-  const fillMs = await fill(port, keys);
+  const writeMs = await fill(port, keys);
 
   const load = await respGenerator(1, keysIn(staying, 1_000)).open(port, 'set', outstanding);
   const bytes = keys.length * (valueBytes + keys[0]!.length);
@@ -62,28 +64,31 @@ export async function measureMove(
   try {
     const moves: Measured[] = [];
     while (moves.length <= repeats)
-      moves.push(await measured(load, bytes, fillMs, await nextMove()));
-    // Whoever watches is a load as well, and not the one that is meant.
+      moves.push(await measured(load, bytes, writeMs, await nextMove()));
+    // The probes add load, so they run only during untimed moves.
     const refusedMs = await longestRefusal(port, keys.slice(0, 32), load, nextMove);
-    return report(moves, refusedMs, fillMs, print);
+    return report(moves, refusedMs, writeMs, print);
   } finally {
     load.close();
   }
 }
 
-async function measured(load: Load, bytes: number, fillMs: number, move: Move): Promise<Measured> {
+async function measured(load: Load, bytes: number, writeMs: number, move: Move): Promise<Measured> {
   await load.drive({ ms: calmMs });
   const before = await load.drive({ ms: calmMs });
   const moved = move();
   const [tookMs, during] = await Promise.all([moved, load.drive({ ended: moved })]);
   return {
     megabytes: bytes / 1e6 / (tookMs / 1_000),
-    speedup: fillMs / tookMs,
+    speedup: writeMs / tookMs,
     p99Ratio: during.p99Ms / before.p99Ms,
   };
 }
 
-/** For how long keys had no answer while they moved, beyond what they wait at other times, ms. */
+/**
+ * Returns the longest time that a moving key was unavailable, minus its longest wait before the
+ * move, in ms.
+ */
 async function longestRefusal(
   port: number,
   keys: readonly string[],
@@ -100,7 +105,7 @@ async function longestRefusal(
       const calmWaitMs = waits.takeMs();
       const moved = move();
       await Promise.all([moved, load.drive({ ended: moved })]);
-      // Whoever waits for the last slots has an answer then.
+      // Lets the probes of the last slots receive their responses.
       await sleep(200);
       longestMs = Math.max(longestMs, waits.takeMs() - calmWaitMs);
     }
@@ -113,16 +118,16 @@ async function longestRefusal(
 function report(
   [first, ...later]: readonly Measured[],
   refusedMs: number,
-  fillMs: number,
+  writeMs: number,
   print: (line: string) => void,
 ): string[] {
   const { speedupMin, unavailablePercentMax } = thresholds;
   const medianOf = (field: keyof Measured) => median(later.map((move) => move[field]));
   const cellsOf = (field: keyof Measured) => [figure(first![field]), figure(medianOf(field))];
   const speedup = medianOf('speedup');
-  const percent = (100 * refusedMs) / fillMs;
+  const percent = (100 * refusedMs) / writeMs;
   print(`${movingKeys} keys of ${valueBytes} bytes move while ${outstanding} SETs are in flight`);
-  print(`Writing these keys took ${figure(fillMs)} ms`);
+  print(`Writing these keys took ${figure(writeMs)} ms`);
   const rows = [
     ['MB/s', ...cellsOf('megabytes'), ''],
     ['speed relative to writing the keys', ...cellsOf('speedup'), `≥ ${speedupMin}`],

@@ -1,4 +1,7 @@
-/** What it costs to divide the keys among groups, and to move them. */
+/**
+ * Benchmarks sharding: the throughput of several groups, the cost of moving slots, and the size of
+ * a rebalance.
+ */
 import { makeBenchFolder } from '../benchProcess.js';
 import { whileFounded } from '../kill/killableServers.js';
 import { KillCluster } from '../kill/killCluster.js';
@@ -6,7 +9,7 @@ import { measureJoin } from './measureJoin.js';
 import { measureMove } from './measureMove.js';
 import { compareThroughput } from './throughput.js';
 
-/** Answers whether every target was met, after a line for each that was not. */
+/** Prints each missed target, and returns whether all were met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   const [one, three] = await Promise.all([
     KillCluster.create(makeBenchFolder()),

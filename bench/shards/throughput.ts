@@ -1,4 +1,6 @@
-/** What three groups write together, against one group: both have three processes. */
+/**
+ * Compares the write throughput of three groups with that of one group, on three processes each.
+ */
 import type { Load } from '../cluster/load.js';
 import type { KillCluster } from '../kill/killCluster.js';
 import { figure, tableLines } from '../table.js';
@@ -10,13 +12,13 @@ const workloads = [
   { outstanding: 64, ratioMin: 0.65 },
   { outstanding: 256, ratioMin: 0.8 },
 ];
-/** Many short ones: what disturbs a machine for seconds then disturbs both alike. */
+/** Many short rounds, so that noise affects both clusters equally. */
 const rounds = 40;
 const roundMs = 400;
-/** Until the code of leaders and followers is compiled in every process, ms. */
+/** Long enough for the JIT to compile the leader and follower paths in every process. */
 const warmUpMs = 10_000;
 
-/** Prints a table, and answers a line for each target that is missed. */
+/** Prints a table, and returns a line for each missed target. */
 export async function compareThroughput(
   one: KillCluster,
   three: KillCluster,
@@ -30,16 +32,18 @@ export async function compareThroughput(
     rows.push([`${outstanding}`, figure(rival!), figure(rate!), ratio.toFixed(2), `${ratioMin}`]);
     if (ratio < ratioMin) {
       const what = `SET, ${outstanding} outstanding`;
-      missed.push(`missed: ${what}: three groups write ${ratio.toFixed(2)} of what one does`);
+      missed.push(
+        `missed: ${what}: three groups reach ${ratio.toFixed(2)} of the throughput of one`,
+      );
     }
   }
-  print('SETs a second, over all rounds in turn; both have three processes');
+  print('SETs per second over all alternating rounds; both clusters have three processes');
   const header = ['outstanding', 'one group', 'three groups', 'ratio', 'at least'];
   for (const line of tableLines(header, rows)) print(line);
   return missed;
 }
 
-/** SETs a second of each cluster. */
+/** Returns the SETs per second of each cluster. */
 async function ratesInTurn(
   clusters: readonly KillCluster[],
   outstanding: number,

@@ -1,13 +1,13 @@
-/** The memory that this process needs: what is left when the collector has been. */
+/** Measures this process's live memory after a full garbage collection. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-/** Bytes on the heap and in array buffers. Takes its time: it collects twice. */
+/** Returns the bytes on the heap and in array buffers. Slow, because it collects twice. */
 export function collectedBytes(): number {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   collect();
-  collect(); // what the first one found dead outside of the heap goes with the second
+  collect(); // frees the off-heap memory of objects that the first pass found dead
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external; // array buffers are part of `external`
 }

@@ -13,7 +13,10 @@ const writesInFlight = 256;
 const encoder = new TextEncoder();
 const valueBytes = encoder.encode(value);
 
-/** Appends `count` SETs of as many keys to the log in `folder`, all of the term of its founding. */
+/**
+ * Appends `count` SETs of distinct keys to the log in `folder`, directly through the log store and
+ * in the bootstrap term.
+ */
 export async function fillFolder(folder: string, count: number): Promise<void> {
   const store = walStore({ disk: nodeDisk(folder) });
   const term = await new Promise<number>((resolve, reject) => {
@@ -47,7 +50,7 @@ export async function fillFolder(folder: string, count: number): Promise<void> {
   await new Promise<void>((resolve) => store.close(resolve));
 }
 
-/** The first entry of a founded log is its configuration. */
+/** Index 1 holds the bootstrap configuration, so the SETs start at index 2. */
 function setEntry(term: number, key: number): Entry {
   const command = encodeCommand(operation.set, 0, encoder.encode(keyName(key)), valueBytes);
   return { ...proposal('command', command), index: key + 2, term, stampMs: 1_700_000_000_000 };

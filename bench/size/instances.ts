@@ -1,8 +1,7 @@
 /**
- * Replicated statecharts at size: 100,000 instances (or as many as an argument says) of a turnstile
- * with a timer each, on three servers in this process. What an instance costs, whether events
- * become slower with their number, what a snapshot takes, and how far a view that is kept grows
- * with what has changed since.
+ * Benchmarks replicated statecharts with 100,000 turnstile instances (or the size argument), each
+ * with a timer, on three servers in this process. Measures memory per instance, event time against
+ * the instance count, snapshot cost, and the growth of a copy-on-write snapshot view.
  */
 import { assign, setup } from 'xstate';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
@@ -18,9 +17,9 @@ const defaultInstances = 100_000;
 const servers = 3;
 const outstanding = 256;
 const bytesMax = 1_200;
-/** Events at the full number against events at a hundredth of it. */
+/** Limit for the event time with all instances, relative to that with 1 % of them. */
 const slowdownMax = 1.5;
-/** Of the memory of all instances, where one in a hundred has changed. */
+/** Limit for a view's memory after 1 % of the instances changed, as a share of all instances. */
 const viewShareMax = 0.35;
 const pauseMsMax = 100;
 
@@ -36,28 +35,29 @@ const turnstile = setup({
   },
 });
 
-/** Prints the table; answers whether every target was met. */
+/** Prints the table, and returns whether every target was met. */
 export async function run(print: (line: string) => void, count = defaultInstances) {
   print(`${figure(count)} turnstiles with a timer each, ${servers} servers in this process`);
   const { bytes, created, fewMs, manyMs, few, view, snapshot } = await measured(count);
   const { pauses, freezeMs } = snapshot;
   const rows = [
-    ['memory an instance and server, its entries in the log included', `${figure(bytes)} bytes`],
-    ['created a second', figure(created)],
-    [`events a second, ${figure(few)} instances`, figure(1_000 / fewMs)],
-    [`events a second, ${figure(count)} instances`, figure(1_000 / manyMs)],
+    ['memory per instance and server, including its log entries', `${figure(bytes)} bytes`],
+    ['created per second', figure(created)],
+    [`events per second, ${figure(few)} instances`, figure(1_000 / fewMs)],
+    [`events per second, ${figure(count)} instances`, figure(1_000 / manyMs)],
     ['snapshot, size', `${figure(snapshot.bytes / 1e6)} MB`],
     ['snapshot, view taken in', `${figure(freezeMs)} ms`],
     ['snapshot, all slices', `${figure(pauses.totalMs)} ms`],
     ['snapshot, longest slice', `${figure(pauses.longest)} ms`],
-    ['a kept view, one in a hundred changed since', `${figure(100 * view)} % of all`],
+    ['open view after 1 % of the instances changed', `${figure(100 * view)} % of all`],
   ];
   for (const line of tableLines(['what', 'figure'], rows)) print(`  ${line}`);
   const flaws = [
     bytes > bytesMax && `an instance costs more than ${bytesMax} bytes`,
-    manyMs / fewMs > slowdownMax && `events take ${figure(manyMs / fewMs)} times as long with all`,
+    manyMs / fewMs > slowdownMax &&
+      `events take ${figure(manyMs / fewMs)} times as long with all instances`,
     pauses.longest > pauseMsMax && `a slice takes more than ${pauseMsMax} ms`,
-    view > viewShareMax && `a kept view grows beyond ${viewShareMax} of all`,
+    view > viewShareMax && `an open view grows beyond ${viewShareMax} of all instances`,
   ].filter((flaw) => flaw !== false);
   for (const flaw of flaws) print(`  MISSED: ${flaw}`);
   return flaws.length === 0;
@@ -81,7 +81,7 @@ async function measured(count: number) {
     const { msEach: fewMs } = await timed(few, (number) => send(number, 'push'));
     const rest = await timed(count - few, (number) => send(few + number, 'coin'));
     const { msEach: manyMs } = await timed(few, (number) => send((number * 97) % count, 'push'));
-    await waitFor('all servers have the same state', 30_000, () =>
+    await waitFor('all servers to have the same state', 30_000, () =>
       new Set(made.map((each) => each.digest())).size === 1 ? true : undefined,
     );
     const bytes = (collectedBytes() - before) / count / servers;
@@ -93,7 +93,7 @@ async function measured(count: number) {
   }
 }
 
-/** Does it so many times, some at once. */
+/** Runs `operation` `count` times, concurrently, and returns the total and the average time. */
 async function timed(count: number, act: (number: number) => Promise<unknown>) {
   const begun = performance.now();
   let next = 0;
@@ -105,7 +105,10 @@ async function timed(count: number, act: (number: number) => Promise<unknown>) {
   return { ms, msEach: ms / count };
 }
 
-/** What a view costs that is held while one in a hundred changes, as a part of all instances. */
+/**
+ * Returns the memory that an open view retains after 1 % of the instances change, as a share of all
+ * instances.
+ */
 function heldView(instances: Instances, count: number): number {
   const full = collectedBytes();
   const restored = replicate({ turnstile })('copy') as unknown as Instances;

@@ -1,7 +1,6 @@
 /**
- * The key-value store at size: a million keys of 100 bytes (or as many as an argument says) in one
- * state machine. What a key costs in memory, what its snapshot takes, and the longest that the
- * event loop is kept from its other work meanwhile.
+ * Benchmarks one key-value state machine with a million keys of 100 bytes (or the size argument).
+ * Measures memory per key, snapshot cost, and the longest event-loop pause.
  */
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../../services/kv/store/kvStore.js';
@@ -12,14 +11,14 @@ import { LoopPauses } from './loopPauses.js';
 const defaultKeys = 1_000_000;
 const valueBytes = 100;
 const keyDigits = 12;
-/** Commands that are applied in one turn of the event loop. */
+/** Commands applied per event-loop tick. */
 const commandsPerTurn = 64;
 /** Half of the minimum election timeout. */
 const pauseMsMax = 100;
-/** How a snapshot is cut when it is installed or read from disk. */
+/** The chunk size in which a snapshot is installed or read from disk. */
 const chunkBytes = 64 * 1024;
 
-/** Prints the table; answers whether no pause was too long. */
+/** Prints the table, and returns whether all pauses were within the limit. */
 export async function run(print: (line: string) => void, keys = defaultKeys): Promise<boolean> {
   print(`Key-value store: ${figure(keys)} keys of 16 bytes, values of ${valueBytes}, one core`);
   const before = collectedBytes();
@@ -32,8 +31,8 @@ export async function run(print: (line: string) => void, keys = defaultKeys): Pr
   const snapshot = await pullSnapshot(store.machine);
   const restore = await restoreFrom(snapshot.chunks);
   const rows = [
-    ['memory a key, once loaded', `${figure(perKey)} bytes`],
-    ['memory a key, after the writes below', `${figure(perKeyWritten)} bytes`],
+    ['memory per key, after loading', `${figure(perKey)} bytes`],
+    ['memory per key, after the writes below', `${figure(perKeyWritten)} bytes`],
     ['snapshot, size', `${figure(snapshot.bytes / 1e6)} MB`],
     ['snapshot, view taken in', `${figure(snapshot.freezeMs)} ms`],
     ['snapshot, all slices', `${figure(snapshot.pauses.totalMs)} ms`],
@@ -43,35 +42,35 @@ export async function run(print: (line: string) => void, keys = defaultKeys): Pr
   const phases: readonly (readonly [string, LoopPauses])[] = [
     ['SET of new keys', load],
     ['SET of old and new keys', idle],
-    ['the same, and snapshots', busy],
+    ['the same, during snapshots', busy],
     ['slices alone', snapshot.pauses],
     ['restore', restore],
   ];
   const pauses = phases.map(([name, { p99, longest }]) => [name, figure(p99), figure(longest)]);
-  for (const line of tableLines(['turns of the event loop, ms', 'p99', 'longest'], pauses)) {
+  for (const line of tableLines(['event-loop ticks, ms', 'p99', 'longest'], pauses)) {
     print(`  ${line}`);
   }
-  // Install to an empty follower, and restart of a server, belong here: over the whole stack.
+  // The `stackSize` and `restart` benchmarks cover snapshot installation and restarts.
   const isMet = phases.every(([, { longest }]) => longest < pauseMsMax);
-  print(`  target: every turn below ${pauseMsMax} ms: ${isMet ? 'met' : 'MISSED'}`);
+  print(`  target: every tick below ${pauseMsMax} ms: ${isMet ? 'met' : 'MISSED'}`);
   return isMet;
 }
 
-/** A store, and what writes to it as its applier would: some commands a turn. */
+/** A store that is written like the applier writes it: a batch of commands per event-loop tick. */
 class LoadedStore {
   readonly machine: KvStateMachine = kvStateMachine();
   keys = 0;
   readonly #value = new Uint8Array(valueBytes).fill(0x78);
   #index = 0;
 
-  /** Sets so many new keys. */
+  /** Sets `count` new keys. */
   load(count: number): Promise<LoopPauses> {
     return this.#turns(count, () => this.keys++);
   }
 
   /**
-   * So many SETs, one in four of them of a new key; with snapshots, one after another, of which a
-   * slice is pulled each turn.
+   * Applies `count` SETs, a quarter of them to new keys. `withSnapshots` also reads one snapshot
+   * slice per tick, and starts a new snapshot when one ends.
    */
   write(count: number, withSnapshots: boolean): Promise<LoopPauses> {
     let slices: Iterator<Uint8Array> | undefined;
@@ -140,7 +139,7 @@ async function restoreFrom(slices: readonly Uint8Array[]): Promise<LoopPauses> {
 const utf8 = new TextEncoder();
 const keyBytes = (key: number) => utf8.encode(`key:${String(key).padStart(keyDigits, '0')}`);
 
-/** A number that looks drawn at random, the same in every run. */
+/** Hashes `index` to a deterministic pseudo-random number. */
 function scattered(index: number): number {
   const mixed = Math.imul(index ^ (index >>> 15), 0x2c1b3c6d);
   return (mixed ^ (mixed >>> 13)) >>> 0;

@@ -1,14 +1,11 @@
-/**
- * Pauses of the event loop: how long each turn of some work keeps everything else waiting, the
- * collector's work included.
- */
+/** Records how long each step of some work blocks the event loop, including garbage collection. */
 import { percentile } from '../percentile.js';
 
 export class LoopPauses {
   readonly #turnsMs: number[] = [];
   #begun = performance.now();
 
-  /** Ends a turn of the work, and lets the event loop have its own. */
+  /** Ends a step, and yields to the event loop. */
   async turn(): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));
     const now = performance.now();
@@ -24,7 +21,7 @@ export class LoopPauses {
     return this.#turnsMs.reduce((longest, ms) => Math.max(longest, ms), 0);
   }
 
-  /** What 99 of 100 turns did not exceed, ms. */
+  /** The 99th percentile of the step durations, in ms. */
   get p99(): number {
     return percentile(Float64Array.from(this.#turnsMs).sort(), 99);
   }

@@ -1,6 +1,6 @@
 /**
- * How long a server takes to come back: spawned anew on a log of a million entries (or as many as
- * an argument says) without any snapshot, and on what default settings leave of as many.
+ * Measures how long a server takes to restart after a million SETs (or the size argument): once
+ * with the whole log and no snapshot, and once with the default snapshot settings.
  */
 import { makeBenchFolder } from '../benchProcess.js';
 import { figure, tableLines } from '../table.js';
@@ -14,7 +14,7 @@ const appliedMsMax = 5_000;
 const outstanding = 512;
 const never = Number.MAX_SAFE_INTEGER;
 
-/** Since the process was spawned, ms. */
+/** Milestones are in ms since the process was spawned. */
 interface Restart {
   readonly listeningMs: number;
   readonly leadingMs: number;
@@ -23,16 +23,16 @@ interface Restart {
   readonly megabytes: number;
 }
 
-/** Prints the table; answers whether the whole log was applied soon enough. */
+/** Prints the table, and returns whether the whole log was applied within the target. */
 export async function run(
   print: (line: string) => void,
   entries = defaultEntries,
 ): Promise<boolean> {
-  print(`Restart of a lone server after ${figure(entries)} SETs of values of 100 bytes`);
+  print(`Restart of a single server after ${figure(entries)} SETs of 100-byte values`);
   const whole = await wholeLog(entries);
   const usual = await usualLog(entries);
   const rows = [rowOf('the whole log, no snapshot', whole), rowOf('default settings', usual)];
-  const header = ['since its spawn, ms', 'listening', 'leading', 'all applied', 'pause', 'MB'];
+  const header = ['ms since spawn', 'listening', 'leading', 'all applied', 'pause', 'MB'];
   for (const line of tableLines(header, rows)) print(`  ${line}`);
   const isMet = whole.appliedMs < appliedMsMax;
   print(`  target: all applied within ${appliedMsMax} ms: ${isMet ? 'met' : 'MISSED'}`);
@@ -81,9 +81,12 @@ async function restartOf(server: SizedServer, entries: number): Promise<Restart>
   };
 }
 
-/** When it leads and has applied at least so many entries, all that it has. */
+/**
+ * Waits until the server leads and has applied its whole log of at least `entries`. Returns the
+ * time of that report.
+ */
 function untilApplied(server: SizedServer, entries: number): Promise<number> {
-  return server.until('all entries applied', (reports) =>
+  return server.until('all entries to be applied', (reports) =>
     firstTime(
       reports,
       ({ role, lastApplied, lastIndex }) =>

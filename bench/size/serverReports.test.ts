@@ -1,4 +1,3 @@
-/** Tests of what is read out of the reports of servers. */
 import { describe, expect, it } from 'vitest';
 import type { Status } from '../../actors/observing/status.js';
 import {
@@ -18,7 +17,7 @@ function report(atMs: number, status: Partial<Status>, samples: LoopSample[] = [
 }
 
 describe('the log of a server', () => {
-  it('is read report by report, whatever else was written between them', () => {
+  it('is parsed into reports, skipping other lines', () => {
     const reports = [report(1, { term: 2 }), report(2, { term: 3 })];
     const [first, second] = reports.map(reportLine);
     expect(parseReports(`${first}(node:1) a warning\n${second}`)).toEqual(reports);
@@ -31,39 +30,39 @@ describe('the log of a server', () => {
   });
 });
 
-describe('how late an event loop was', () => {
+describe('the event-loop delay', () => {
   const late = (atMs: number, lateMs: number, cpuMs = lateMs): LoopSample => ({
     atMs,
     lateMs,
     cpuMs,
   });
 
-  it('counts what began before the end, also where it ended later', () => {
+  it('includes a delay that began in the interval and ended after it', () => {
     const reports = [report(0, {}, [late(9, 4), late(20, 5)]), report(1, {}, [late(60, 31)])];
     expect(latenessWithin(reports, 10, 30).longest).toBe(31);
     expect(latenessWithin(reports, 10, 28).longest).toBe(5);
     expect(latenessWithin(reports, 61, 70)).toEqual({ p99: Number.NaN, longest: 0, longestOwn: 0 });
   });
 
-  it('is the work of others for as long as the process did not run', () => {
+  it('on CPU excludes time in which the process did not run', () => {
     const reports = [report(0, {}, [late(10, 200, 30), late(20, 40, 90)])];
     expect(latenessWithin(reports, 0, 30)).toMatchObject({ longest: 200, longestOwn: 40 });
   });
 
-  it('has a percentile that 99 of 100 looks did not exceed', () => {
+  it('has a 99th percentile', () => {
     const samples = Array.from({ length: 100 }, (_, i) => late(i, i + 1));
     expect(latenessWithin([report(0, {}, samples)], 0, 200).p99).toBe(99);
   });
 });
 
 describe('reports', () => {
-  it('tell when something was so first, if ever', () => {
+  it('give the time at which a condition first held', () => {
     const reports = [report(5, { term: 1 }), report(6, { term: 2 }), report(7, { term: 2 })];
     expect(firstTime(reports, ({ term }) => term === 2)).toBe(6);
     expect(firstTime(reports, ({ term }) => term === 3)).toBeUndefined();
   });
 
-  it('tell the most memory of a time', () => {
+  it('give the peak memory of an interval', () => {
     const reports = [report(5, {}), report(6, {}), report(7, {})];
     expect(memoryWithin(reports, 4, 6)).toBe(60);
     expect(memoryWithin(reports, 8, 9)).toBe(0);
@@ -83,7 +82,7 @@ describe('a follower has caught up', () => {
     expect(caughtUpMs(follower.slice(0, 1), leader)).toBeUndefined();
   });
 
-  it('not before its leader has said anything', () => {
+  it('not before its leader has reported', () => {
     expect(caughtUpMs([report(9, { lastApplied: 500 })], leader)).toBeUndefined();
   });
 });
@@ -96,13 +95,13 @@ describe('a server has led throughout', () => {
     report(40, { role: 'leader', term: 4 }),
   ];
 
-  it('if it led in each report of the time, and in one term', () => {
+  it('if it led in one term in every report of the interval', () => {
     expect(ledThroughout(reports, 20, 30)).toBe(true);
     expect(ledThroughout(reports, 10, 30)).toBe(false);
     expect(ledThroughout(reports, 20, 40)).toBe(false);
   });
 
-  it('not if it said nothing in that time', () => {
+  it('not if it has no report in the interval', () => {
     expect(ledThroughout(reports, 21, 29)).toBe(false);
   });
 });

@@ -1,22 +1,22 @@
 /**
- * What a server of the size benches says of itself, line by line, and what can be read out of it.
- * Times are those of the machine's clock, ms since 1970, so that those of several processes agree.
+ * The JSON reports that a server of the size benchmarks prints, and queries on them. Times are in
+ * ms since the Unix epoch, so they are comparable between processes.
  */
 import type { Status } from '../../actors/observing/status.js';
 import { percentile } from '../percentile.js';
 
-/** How often a server looks at how late its event loop is, ms. */
+/** Interval at which a server samples its event-loop delay. */
 export const samplePeriodMs = 5;
 
-/** By how much the event loop was late, and when that was noticed, ms. */
+/** One sample of the event-loop delay. */
 export interface LoopSample {
   readonly atMs: number;
   readonly lateMs: number;
-  /** Processor time that the process used since the sample before, all threads, ms. */
+  /** CPU time of all threads since the previous sample. */
   readonly cpuMs: number;
 }
 
-/** One line: where the server stands, and what its event loop was like since the line before. */
+/** The server's status, and the samples since its previous report. */
 export interface ServerReport {
   readonly atMs: number;
   readonly status: Status;
@@ -24,12 +24,12 @@ export interface ServerReport {
   readonly samples: readonly LoopSample[];
 }
 
-/** The line of a report. */
+/** Serializes a report as one line. */
 export function reportLine(report: ServerReport): string {
   return `${JSON.stringify(report)}\n`;
 }
 
-/** The reports among the lines; what is none, and a last line that is not whole, is skipped. */
+/** Parses the reports in a log, skipping other lines and an incomplete last line. */
 export function parseReports(text: string): ServerReport[] {
   return text
     .split('\n')
@@ -38,21 +38,18 @@ export function parseReports(text: string): ServerReport[] {
     .map((line) => JSON.parse(line) as ServerReport);
 }
 
-/** How late an event loop was, ms. */
+/** Statistics of the event-loop delay, in ms. */
 export interface Lateness {
   readonly p99: number;
   readonly longest: number;
   /**
-   * The longest that it can have been by its own work: the rest of the time others had the
-   * processors.
+   * The longest delay, with each capped by the CPU time used. This excludes time in which the
+   * process was descheduled.
    */
   readonly longestOwn: number;
 }
 
-/**
- * How late it was between two times. What was late for long counts where it ended, even if that is
- * after `toMs`: it began before.
- */
+/** Returns the statistics of the delays that overlap [fromMs, toMs]. */
 export function latenessWithin(
   reports: readonly ServerReport[],
   fromMs: number,
@@ -70,7 +67,7 @@ export function latenessWithin(
   };
 }
 
-/** When a status first was as wanted; undefined if it never was. */
+/** Returns the time of the first report whose status matches, if any. */
 export function firstTime(
   reports: readonly ServerReport[],
   isWanted: (status: Status) => boolean,
@@ -78,7 +75,7 @@ export function firstTime(
   return reports.find(({ status }) => isWanted(status))?.atMs;
 }
 
-/** The most memory that a server had between two times, bytes. */
+/** Returns the peak resident memory in [fromMs, toMs], in bytes. */
 export function memoryWithin(
   reports: readonly ServerReport[],
   fromMs: number,
@@ -89,8 +86,8 @@ export function memoryWithin(
 }
 
 /**
- * When a follower first had applied what its leader had last reported as committed; undefined if it
- * never had.
+ * Returns when a follower first applied the commit index that its leader had last reported, if
+ * ever.
  */
 export function caughtUpMs(
   follower: readonly ServerReport[],
@@ -105,7 +102,7 @@ export function caughtUpMs(
   return last?.atMs;
 }
 
-/** Whether a server led all of the time between two, in one term. */
+/** Returns whether a server led, in a single term, throughout [fromMs, toMs]. */
 export function ledThroughout(
   reports: readonly ServerReport[],
   fromMs: number,

@@ -1,4 +1,4 @@
-/** SETs of as many keys as wanted, over one connection: what fills a store, and keeps it busy. */
+/** A load of SETs over one connection, for any number of distinct keys. */
 import { openClosedLoop } from '../cluster/closedLoop.js';
 import type { Load } from '../cluster/load.js';
 import { encodeCommand } from '../cluster/respLoad.js';
@@ -12,7 +12,7 @@ const keyBytes = keyName(0).length;
 const request = encodeCommand('SET', keyName(0), value);
 const keyAt = new TextDecoder().decode(request).indexOf(keyName(0));
 
-/** Keeps so many SETs on their way to `port`; `nextKey` says of which key each is. */
+/** Keeps `outstanding` SETs in flight to `port`. `nextKey` returns the number of each key. */
 export function openSetLoad(
   port: number,
   outstanding: number,
@@ -39,7 +39,7 @@ export function openSetLoad(
   });
 }
 
-/** So many SETs of the next keys, each of at most twelve digits, in one block. */
+/** Encodes `count` SETs in one buffer. Key numbers have at most twelve digits. */
 export function setRequests(count: number, nextKey: () => number): Uint8Array {
   const bytes = new Uint8Array(count * request.length);
   for (let at = 0; at < bytes.length; at += request.length) {

@@ -1,4 +1,4 @@
-/** Servers of the size benches, each a process of its own, with folders that are founded ahead. */
+/** Controls the server processes of the size benchmarks, and reads their reports. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -16,7 +16,7 @@ import { RespClient } from '../cluster/respClient.js';
 import { firstTime, parseReports, type ServerReport } from './serverReports.js';
 
 const serverPath = fileURLToPath(new URL('sizedServer.js', import.meta.url));
-/** What comes to pass at all comes to pass within so long, ms. */
+/** Timeout for every wait. */
 const patienceMs = 120_000;
 
 export class SizedServer {
@@ -24,7 +24,7 @@ export class SizedServer {
   readonly #logPath: string;
   #process: ManagedProcess | undefined;
   #lives = 0;
-  /** When it was started last, ms since 1970. */
+  /** When the process was last started, in ms since the Unix epoch. */
   startedMs = 0;
 
   constructor(options: KvServerOptions) {
@@ -36,7 +36,7 @@ export class SizedServer {
     return this.options.redisPort;
   }
 
-  /** Founds its part of the cluster, in an empty folder. */
+  /** Initializes the server's empty folder. */
   async found(): Promise<void> {
     await promisify(foundKvServer)(this.options);
   }
@@ -47,12 +47,12 @@ export class SizedServer {
     this.#process = spawnNode([serverPath, JSON.stringify(this.options)], logPath);
   }
 
-  /** What it has said since it was started. */
+  /** Returns the reports since the last start. */
   reports(): ServerReport[] {
     return parseReports(this.#process?.output() ?? '');
   }
 
-  /** Answers once it says what is wanted. Throws where it ends before. */
+  /** Waits until `check` returns a value for the reports. Throws if the process exits first. */
   until<T>(what: string, ask: (reports: readonly ServerReport[]) => T | undefined): Promise<T> {
     return waitFor(`${what} at ${this.options.id}`, patienceMs, () => {
       this.#process?.assertRunning();
@@ -60,12 +60,12 @@ export class SizedServer {
     });
   }
 
-  /** The same server on another folder, with other settings. */
+  /** Returns the same server with another folder and other settings. */
   at(folder: string, settings: Partial<Settings>): SizedServer {
     return new SizedServer({ ...this.options, folder, settings });
   }
 
-  /** Takes a snapshot, and answers when it was in place, ms since 1970. */
+  /** Takes a snapshot, and returns when it was complete, in ms since the Unix epoch. */
   async snapshot(): Promise<number> {
     const wanted = this.reports().at(-1)!.status.lastApplied;
     const client = new RespClient(this.redisPort);
@@ -79,9 +79,9 @@ export class SizedServer {
     );
   }
 
-  /** Takes a snapshot that covers `entries`, and lets go of the log before it. */
+  /** Takes a snapshot that covers `entries`, and waits until the log is compacted. */
   async compact(entries: number): Promise<void> {
-    await this.until('all applied', (reports) =>
+    await this.until('all entries to be applied', (reports) =>
       firstTime(reports, ({ lastApplied }) => lastApplied >= entries),
     );
     await this.snapshot();
@@ -90,19 +90,19 @@ export class SizedServer {
     );
   }
 
-  /** Bytes of the newest snapshot in its folder; 0 without one. */
+  /** Returns the size of the largest snapshot file in the folder, or 0. */
   snapshotBytes(): number {
     const { folder } = this.options;
     const names = readdirSync(folder).filter((name) => snapshotBase(0, name) !== undefined);
     return Math.max(0, ...names.map((name) => statSync(join(folder, name)).size));
   }
 
-  /** Stops it as it stands (SIGSTOP), or lets it go on (SIGCONT). */
+  /** Suspends or resumes the process. */
   signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.#process!.signal(signal);
   }
 
-  /** `kill -9`; answers when the process is gone. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   async kill(): Promise<void> {
     const running = this.#process;
     this.#process = undefined;
@@ -110,7 +110,7 @@ export class SizedServer {
   }
 }
 
-/** Whoever of them leads, once somebody does and has applied something in its term. */
+/** Waits until the servers have a leader and have applied its log, and returns the leader. */
 export async function findLeader(servers: readonly SizedServer[]): Promise<SizedServer> {
   const statuses = async () =>
     servers.map((server) => {
@@ -121,7 +121,10 @@ export async function findLeader(servers: readonly SizedServer[]): Promise<Sized
   return servers.find(({ options }) => options.id === id)!;
 }
 
-/** `count` servers of one cluster on free ports, s1 and so on, with folders under `folder`. */
+/**
+ * Creates `count` servers of one cluster, named s1, s2..., with free ports and folders under
+ * `folder`.
+ */
 export async function sizedServers(
   folder: string,
   count: number,

@@ -1,14 +1,13 @@
 /**
- * One server of the size benches, as a process: `raftchart serve` with settings of the bench's
- * choice, and with a look at its event loop. Its one argument says which server, as JSON; what it
- * says of itself goes to stdout.
+ * Entry point of a server process in the size benchmarks: a key-value server that samples its
+ * event-loop delay and prints reports to stdout. Its only argument is the server's options as JSON.
  */
 import type { Status } from '../../actors/observing/status.js';
 import type { KvServerOptions } from '../../services/kv/kvServerOptions.js';
 import { kvServer } from '../../services/kv/nodeKvServer.js';
 import { type LoopSample, reportLine, samplePeriodMs } from './serverReports.js';
 
-/** Between two reports of a server to which nothing happens, ms. */
+/** Interval between reports while the status does not change. */
 const reportPeriodMs = 50;
 
 function watch(status: () => Status): void {

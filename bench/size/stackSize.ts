@@ -1,8 +1,7 @@
 /**
- * Three servers at size, each a process of its own: a million keys of 100 bytes, or as many as an
- * argument says. What a snapshot costs that is taken while writes go on, and how a server joins
- * whose log is empty when those of the others are compacted: in peace, stopped in the middle (as a
- * machine that hangs), and killed in the middle.
+ * Benchmarks three server processes with a million keys of 100 bytes (or the size argument).
+ * Measures a snapshot under write load, and how an empty server catches up from compacted logs:
+ * undisturbed, suspended during the installation, and killed during it.
  */
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +15,7 @@ const defaultKeys = 1_000_000;
 const outstanding = 512;
 const faults: readonly Fault[] = ['none', 'stopped', 'killed'];
 
-/** Prints the tables; answers whether no pause was too long, and nobody was elected. */
+/** Prints the tables, and returns whether there was no long pause and no election. */
 export async function run(print: (line: string) => void, keys = defaultKeys): Promise<boolean> {
   print(`Three servers, ${figure(keys)} keys of 16 bytes, values of 100`);
   const servers = await sizedServers(join(makeBenchFolder(), 'filled'), 3);
@@ -36,7 +35,7 @@ export async function run(print: (line: string) => void, keys = defaultKeys): Pr
   return flaws.length === 0;
 }
 
-/** Sets all keys on two of the servers, which then compact their logs; the third never runs. */
+/** Writes all keys to two of the servers, and compacts their logs. The third is not started. */
 async function fill(
   servers: readonly SizedServer[],
   keys: number,
@@ -50,7 +49,7 @@ async function fill(
   const load = await openSetLoad(leader.redisPort, outstanding, () => key++);
   const { operations, seconds } = await load.drive({ operations: keys });
   load.close();
-  print(`  filled, ${outstanding} outstanding: ${figure(operations / seconds)} SETs a second`);
+  print(`  filled, ${outstanding} outstanding: ${figure(operations / seconds)} SETs per second`);
   for (const server of running) await server.compact(keys);
   for (const server of running) await server.kill();
 }

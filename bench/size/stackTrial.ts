@@ -13,24 +13,25 @@ import {
 import { findLeader, type SizedServer } from './sizedCluster.js';
 import { epochMs, SteadyWriter, type Written } from './steadyWriter.js';
 
-/** What befalls a server in the middle of its install. */
+/** The fault that hits the joining server halfway through installing the snapshot. */
 export type Fault = 'none' | 'stopped' | 'killed';
 
 const faultTexts: Readonly<Record<Fault, string>> = {
-  none: 'in peace',
-  stopped: 'stopped for a second in the middle of its install',
-  killed: 'killed in the middle of its install',
+  none: 'undisturbed',
+  stopped: 'suspended for a second during the snapshot installation',
+  killed: 'killed during the snapshot installation',
 };
 
 type Print = (line: string) => void;
 
 const outstanding = 64;
-/** How long writes are measured by themselves, ms. */
+/** Duration of the baseline measurement of writes. */
 const aloneMs = 3_000;
 const stopMs = 1_000;
 /** Half of the minimum election timeout. */
 const pauseMsMax = 100;
 
+/** Two running servers under write load, and a third that joins them. */
 export class Trial {
   readonly #fault: Fault;
   readonly #leader: SizedServer;
@@ -39,7 +40,7 @@ export class Trial {
   readonly #writer: SteadyWriter;
   readonly #keys: number;
 
-  /** Starts the first two of `filled` on copies of their folders. */
+  /** Starts the first two servers of `filled` on copies of their folders. */
   static async begin(filled: readonly SizedServer[], fault: Fault, keys: number): Promise<Trial> {
     const servers = filled.map((server) => copyOf(server, fault));
     const running = servers.slice(0, 2);
@@ -69,7 +70,7 @@ export class Trial {
     for (const server of this.#all) await server.kill();
   }
 
-  /** The third server joins while writes go on. Prints how; answers what is wrong with it. */
+  /** Starts the third server under load. Prints the results, and returns the missed targets. */
   async join(print: Print): Promise<string[]> {
     const alone = await this.#writer.writeDuring(sleep(aloneMs));
     let caughtUp = 0;
@@ -84,13 +85,16 @@ export class Trial {
       ({ snapshotIndex }) => snapshotIndex > 0,
     )!;
     print(`  A server joins, ${faultTexts[this.#fault]}:`);
-    print(`    snapshot in place after ${figure(installedMs - beganMs)} ms`);
+    print(`    snapshot installed after ${figure(installedMs - beganMs)} ms`);
     print(`    caught up after ${figure(caughtUp - beganMs)} ms`);
     this.#printWrites(print, alone, meanwhile);
     return this.#printPauses(print, [this.#leader, this.#follower], meanwhile);
   }
 
-  /** All take a snapshot while writes go on. Prints how; answers what is wrong with it. */
+  /**
+   * Makes all servers take a snapshot under load. Prints the results, and returns the missed
+   * targets.
+   */
   async snapshot(print: Print): Promise<string[]> {
     const alone = await this.#writer.writeDuring(sleep(aloneMs));
     const beganMs = epochMs();
@@ -113,13 +117,16 @@ export class Trial {
         figure(rssBytes / this.#keys),
       ];
     });
-    const header = ['server', 'taken in ms', 'snapshot MB', 'memory MB', 'bytes a key'];
+    const header = ['server', 'taken in ms', 'snapshot MB', 'memory MB', 'bytes per key'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);
     this.#printWrites(print, alone, meanwhile);
     return this.#printPauses(print, this.#all, meanwhile);
   }
 
-  /** Answers when the joiner has applied what is committed, ms since 1970. */
+  /**
+   * Starts the joining server and injects the fault. Returns when it caught up, in ms since the
+   * Unix epoch.
+   */
   async #joinNow(): Promise<number> {
     const joiner = this.#joiner;
     joiner.start();
@@ -134,7 +141,7 @@ export class Trial {
         joiner.signal('SIGCONT');
       }
     }
-    return joiner.until('all applied', (reports) => caughtUpMs(reports, this.#leader.reports()));
+    return joiner.until('catching up', (reports) => caughtUpMs(reports, this.#leader.reports()));
   }
 
   async #untilHalf(): Promise<void> {
@@ -148,10 +155,10 @@ export class Trial {
 
   #printWrites(print: Print, alone: Written, meanwhile: Written): void {
     const rows = [
-      ['alone', figure(alone.perSecond), figure(alone.p99Ms)],
-      ['meanwhile', figure(meanwhile.perSecond), figure(meanwhile.p99Ms)],
+      ['before', figure(alone.perSecond), figure(alone.p99Ms)],
+      ['during', figure(meanwhile.perSecond), figure(meanwhile.p99Ms)],
     ];
-    const header = [`SETs, ${outstanding} outstanding`, 'a second', 'p99 ms, at worst'];
+    const header = [`SETs, ${outstanding} outstanding`, 'per second', 'p99 ms, at worst'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);
   }
 
@@ -165,7 +172,7 @@ export class Trial {
       }
       return [this.#roleOf(server), ...[p99, longest, longestOwn].map(figure)];
     });
-    const header = ['event loop late by, ms', 'p99', 'longest', 'by own work'];
+    const header = ['event-loop delay, ms', 'p99', 'longest', 'longest on CPU'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);
     if (!ledThroughout(this.#leader.reports(), fromMs, toMs)) flaws.push('there was an election');
     return flaws;
@@ -180,7 +187,7 @@ export class Trial {
   }
 }
 
-/** A server on a copy of the folder of another; its snapshots are taken only when it is told to. */
+/** Returns a server on a copy of `server`'s folder, with automatic snapshots disabled. */
 function copyOf(server: SizedServer, name: string): SizedServer {
   const { folder, id } = server.options;
   const copy = join(dirname(dirname(folder)), name, id);

@@ -2,25 +2,26 @@
 import type { Load } from '../cluster/load.js';
 import { openSetLoad } from './setLoad.js';
 
-/** So often the load pauses for a moment, to be counted, ms. */
+/** The load runs in slices of this length; between them it checks whether to stop. */
 const sliceMs = 200;
 
-/** What was written between two times. */
+/** Throughput and latency of the writes in an interval. */
 export interface Written {
   readonly perSecond: number;
   readonly p99Ms: number;
-  /** When it began and ended, ms since 1970. */
+  /** The interval, in ms since the Unix epoch. */
   readonly fromMs: number;
   readonly toMs: number;
 }
 
+/** Keeps a cluster under write load during some other activity. */
 export class SteadyWriter {
   readonly #load: Load;
 
-  /** To the leader at `port`, so many SETs at a time, of keys that are there already. */
+  /** Keeps `outstanding` SETs of existing keys in flight to the leader at `port`. */
   static async open(port: number, outstanding: number, keys: number): Promise<SteadyWriter> {
     let turn = 0;
-    // Has no factor in common with a power of ten: every key has its turn.
+    // The multiplier is coprime to powers of ten, so every key is visited.
     const nextKey = () => (++turn * 7_919) % keys;
     return new SteadyWriter(await openSetLoad(port, outstanding, nextKey));
   }
@@ -29,7 +30,7 @@ export class SteadyWriter {
     this.#load = load;
   }
 
-  /** Writes until what happens has happened. */
+  /** Writes until `activity` settles. */
   async writeDuring(happening: Promise<unknown>): Promise<Written> {
     let isOver = false;
     const end = () => {
@@ -54,7 +55,7 @@ export class SteadyWriter {
   }
 }
 
-/** The time as the servers of a bench report it. */
+/** Returns the current time on the clock of the servers' reports. */
 export function epochMs(): number {
   return performance.timeOrigin + performance.now();
 }

@@ -8,7 +8,10 @@ const clients = 16;
 const hot = 4;
 const forMs = 5_000;
 
-/** Prints what it saw, and answers a line if some client never got through. */
+/**
+ * Checks that no client starves when many transactions contend for a few keys. Returns a line if
+ * one does.
+ */
 export async function hotKeys(
   ports: readonly number[],
   keys: readonly string[],
@@ -24,11 +27,11 @@ export async function hotKeys(
   const total = counts.reduce((sum, count) => sum + count, 0);
   const longest = Math.max(...results.map(({ longestMs }) => longestMs));
   print(
-    `${clients} clients write two of ${hot} keys at a time: ${figure(total / (forMs / 1_000))} a ` +
-      `second; from ${Math.min(...counts)} to ${Math.max(...counts)} by each; ` +
-      `the longest wait was ${figure(longest)} ms`,
+    `${clients} clients write two of ${hot} keys at a time: ` +
+      `${figure(total / (forMs / 1_000))} per second; ${Math.min(...counts)} to ` +
+      `${Math.max(...counts)} per client; the longest wait was ${figure(longest)} ms`,
   );
-  return counts.includes(0) ? ['missed: a client never got through'] : [];
+  return counts.includes(0) ? ['missed: a client completed no transaction'] : [];
 }
 
 async function write(port: number, keys: readonly string[], client: number, endMs: number) {

@@ -3,8 +3,9 @@ import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import { allKeys } from '../cluster/workload.js';
 
+/** Picks benchmark keys that belong to different groups. */
 export class KeysOfGroups {
-  /** The place of the group of each key. */
+  /** The index of each key's group. */
   readonly #groups: readonly number[];
   readonly #count: number;
 
@@ -18,7 +19,7 @@ export class KeysOfGroups {
     });
   }
 
-  /** This key, and the next ones of other groups: one of each of so many groups. */
+  /** Returns `key` and following keys, one from each of `groups` different groups. */
   spread(key: string, groups: number): readonly string[] {
     if (groups > this.#count) throw new RangeError(`there are ${this.#count} groups`);
     const found = new Map<number, string>();

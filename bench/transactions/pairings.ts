@@ -13,10 +13,11 @@ import {
 import { allKeys, value, valueBytes } from '../cluster/workload.js';
 import type { KeysOfGroups } from './keysOfGroups.js';
 
+/** A transactional workload, and the baseline that it is compared with. */
 export interface Pairing {
   readonly name: string;
   readonly rivalName: string;
-  /** The rate is to be at least so many times the rival's. */
+  /** Regression threshold for the throughput relative to the baseline. */
   readonly ratioMin: number;
   open(port: number): Promise<Load>;
   openRival(ports: { readonly own: number; readonly etcd: number }): Promise<Load>;
@@ -25,7 +26,7 @@ export interface Pairing {
 const outstanding = 64;
 const connections = 8;
 
-/** In the order in which they are measured. */
+/** Returns the comparisons in the order in which they are measured. */
 export function pairings(keys: KeysOfGroups): readonly Pairing[] {
   return [writesOfTwo(keys), readsOfThree(keys), execOfOne];
 }
@@ -68,7 +69,7 @@ function readsOfThree(keys: KeysOfGroups): Pairing {
       name: 'range',
       method: 'Range',
       encode: (key) => rangeToRequest(key, nextKey(key, 3)),
-      // The last keys of all have fewer behind them.
+      // The last keys have fewer than two successors.
       answerBytesMin: valueBytes,
     }),
   };
@@ -88,7 +89,7 @@ const execOfOne: Pairing = {
   openRival: ({ own }) => open(operations.set)(own),
 };
 
-/** The key that many places further on. Of the last ones it is a text behind all keys. */
+/** Returns the key `distance` positions later, or a string above all keys if there is none. */
 function nextKey(key: string, places: number): string {
   return allKeys[allKeys.indexOf(key) + places] ?? key.replace('key:0', 'key:1');
 }

@@ -1,6 +1,7 @@
 /**
- * Transactions over groups against etcd's, which has one group for all keys. Both have three
- * servers on this machine and the same disk, and take turns.
+ * Compares cross-group transactions with those of etcd, which keeps all keys in one group, and
+ * checks fairness under contention. Both systems have three servers on this machine and the same
+ * disk, and run in alternating rounds.
  */
 import { makeBenchFolder } from '../benchProcess.js';
 import { EtcdCluster, etcdVersion } from '../cluster/etcdServers.js';
@@ -22,7 +23,7 @@ type Print = (line: string) => void;
 const rounds = 5;
 const [warmUpMs, measureMs] = [500, 2_000];
 
-/** Answers whether every target was met, after a line for each that was not. */
+/** Prints each missed target, and returns whether all were met. */
 export async function run(print: Print): Promise<boolean> {
   if (etcdVersion() === undefined) {
     print('skipped: there is no etcd to compare with (Debian: apt-get install etcd-server)');
@@ -47,7 +48,7 @@ export async function run(print: Print): Promise<boolean> {
         if (ratio >= pairing.ratioMin) continue;
         missed.push(`missed: ${pairing.name}: ${ratio.toFixed(2)} times ${pairing.rivalName}`);
       }
-      const header = ['', 'a second', 'against', 'a second', 'ratio', 'at least'];
+      const header = ['', 'per second', 'against', 'per second', 'ratio', 'at least'];
       for (const line of tableLines(header, rows)) print(line);
       print('');
       missed.push(...(await hotKeys(cluster.clientPorts, allKeys, print)));
@@ -59,7 +60,7 @@ export async function run(print: Print): Promise<boolean> {
   });
 }
 
-/** Takes turns; answers the ratio of the medians, and adds a row. */
+/** Alternates the two loads, adds a table row, and returns the ratio of their median rates. */
 async function compare(
   pairing: Pairing,
   ports: { readonly own: number; readonly etcd: number },

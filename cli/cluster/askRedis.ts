@@ -1,6 +1,6 @@
 /**
- * Asks a server of the key-value service, in the language of Redis, as its clients do: a few
- * commands, once.
+ * The CLI's minimal Redis client: it connects, sends a few commands, reads their replies and
+ * disconnects. It supports neither array replies nor RESP3.
  */
 import { connect } from 'node:net';
 import type { Address } from '../../actors/transport/address.js';
@@ -8,15 +8,12 @@ import { addressText } from '../optionValues.js';
 import { Refusal } from '../refusal.js';
 import { RedisReplies, type RedisReply } from './redisReplies.js';
 
-/**
- * A server that has not answered after so long is given up, ms. It gives up a command after 5,000
- * itself.
- */
+/** Default timeout for replies. A server itself gives up on a command after 5,000 ms. */
 export const answerMsMax = 10_000;
 
 /**
- * Sends the commands in one go, AUTH before them if there is a password. Rejects with a {@link
- * Refusal}.
+ * Sends the commands as one pipeline, preceded by AUTH if there is a password. Rejects with a
+ * {@link Refusal}.
  */
 export async function askRedis(
   address: Address,
@@ -31,9 +28,9 @@ export async function askRedis(
   return replies;
 }
 
-/** Throws a {@link Refusal} that says what the server has against it. */
+/** Throws a {@link Refusal} that quotes the reply if it is an error. */
 export function assertNoError(address: Address, reply: RedisReply): void {
-  if (reply.type === 'error') throw new Refusal(`${addressText(address)} answers: ${reply.text}`);
+  if (reply.type === 'error') throw new Refusal(`${addressText(address)} replied: ${reply.text}`);
 }
 
 function exchange(
@@ -52,13 +49,13 @@ function exchange(
         new Refusal(isSent ? unanswered(address, reason, commands) : unreached(address, reason)),
       );
     };
-    const timer = setTimeout(() => fail(`no answer within ${answerMs / 1000} s`), answerMs);
+    const timer = setTimeout(() => fail(`no reply within ${answerMs / 1000} s`), answerMs);
     socket.on('connect', () => {
       isSent = true;
       socket.write(commands.map(encoded).join(''));
     });
     socket.on('error', ({ code, message }: NodeJS.ErrnoException) =>
-      fail(code === 'ECONNREFUSED' ? 'nobody listens there' : message),
+      fail(code === 'ECONNREFUSED' ? 'connection refused' : message),
     );
     socket.on('close', () => fail('it closed the connection'));
     socket.on('data', (chunk) => {
@@ -73,7 +70,7 @@ function exchange(
 }
 
 function unreached(address: Address, reason: string): string {
-  const remedy = 'start servers with "raftchart start", or name one that runs with --connect';
+  const remedy = 'start servers with "raftchart start", or name a running one with --connect';
   return `no server at ${addressText(address)} (${reason}); ${remedy}`;
 }
 
@@ -83,9 +80,9 @@ function unanswered(
   commands: readonly (readonly string[])[],
 ): string {
   const remedy = commands.some(([name]) => name === 'SET')
-    ? 'the key may have been set all the same: look before you try again'
-    : 'is it where a server takes Redis clients? The servers have another port for each other';
-  return `${addressText(address)} did not answer (${reason}); ${remedy}`;
+    ? 'the key may have been set anyway: check before you retry'
+    : 'is this its Redis port? Servers use a different port among themselves';
+  return `${addressText(address)} did not reply (${reason}); ${remedy}`;
 }
 
 function encoded(words: readonly string[]): string {

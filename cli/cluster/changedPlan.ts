@@ -14,7 +14,11 @@ import { refuse } from '../refusal.js';
 import type { ClusterPlan, PlannedServer, PlanOptions } from './clusterPlan.js';
 import { folderContent } from './foundCluster.js';
 
-/** Undefined where members have never changed. Rejects with a `Refusal` for damaged data. */
+/**
+ * Derives the plan from the servers' data if the membership has ever changed, since `--servers`
+ * then does not describe the cluster. Returns undefined otherwise. Rejects with a `Refusal` if the
+ * data is damaged.
+ */
 export async function changedPlan(options: PlanOptions): Promise<ClusterPlan | undefined> {
   const { data, cluster } = options;
   const folders = await foldersOf(data, cluster);
@@ -41,7 +45,7 @@ export async function changedPlan(options: PlanOptions): Promise<ClusterPlan | u
   };
 }
 
-/** The folders of a cluster's servers, by their ids. */
+/** Returns the data folders of a cluster's servers, by server id. */
 async function foldersOf(data: string, cluster: string) {
   const found = await readdir(data, { withFileTypes: true }).catch(() => []);
   const folders = new Map<string, { folder: string; membersChanged?: boolean }>();
@@ -54,7 +58,7 @@ async function foldersOf(data: string, cluster: string) {
   return folders;
 }
 
-/** Undefined for a server of another machine. */
+/** Returns undefined for a server on another machine. */
 function plannedAs({ id, address }: Member, folder: string): PlannedServer | undefined {
   const place = parseAddress(address);
   if (place === undefined || !isLoopback(place)) return undefined;

@@ -12,7 +12,7 @@ describe('the cluster of start', () => {
     ]);
   });
 
-  it('is heard on loopback only', () => {
+  it('listens on loopback only', () => {
     expect(raftAddresses(plan)).toEqual({
       s1: '127.0.0.1:7101',
       s2: '127.0.0.1:7102',
@@ -20,7 +20,7 @@ describe('the cluster of start', () => {
     });
   });
 
-  it('goes on without a server that has lost its data, and says how to replace it', () => {
+  it('continues without a server that lost its data, and explains how to replace it', () => {
     expect(replacementLines(plan)).toEqual([]);
     const rest = planWithout(plan, plan.servers.slice(1, 2));
     expect(rest.servers.map(({ id }) => id)).toEqual(['s1', 's3']);
@@ -33,7 +33,7 @@ describe('the cluster of start', () => {
     ]);
   });
 
-  it('gives nobody the address of the last server, which is still a member', () => {
+  it('does not reuse the address of an absent member', () => {
     const lines = replacementLines(planWithout(plan, plan.servers.slice(2)));
     expect(lines[1]).toContain('--listen 127.0.0.1:7104 --redis 127.0.0.1:7004');
   });

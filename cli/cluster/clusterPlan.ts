@@ -1,47 +1,45 @@
-/** Who is who in the cluster that `start` runs: ids, ports and folders, all on this machine. */
+/** The layout of the local cluster that `start` runs: server ids, ports and folders. */
 import { join } from 'node:path';
 import { parseAddress } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
 import { raftPortOffset } from '../optionValues.js';
 
-/** One of the servers. */
 export interface PlannedServer {
   readonly id: ServerId;
-  /** Where its Redis clients connect, on {@link loopback}. */
+  /** The port for Redis clients, on {@link loopback}. */
   readonly redisPort: number;
-  /** Where the other servers connect, on {@link loopback}. */
+  /** The port for the other servers, on {@link loopback}. */
   readonly raftPort: number;
   readonly folder: string;
 }
 
-/** All of the servers. */
 export interface ClusterPlan {
   readonly cluster: string;
-  /** The folder in which each server has its own. */
+  /** The parent of the servers' folders. */
   readonly folder: string;
   readonly servers: readonly PlannedServer[];
-  /** Each belongs to so many groups, which divide the keys (1). */
+  /** Number of Raft groups that each process hosts. Default: 1. */
   readonly groups?: number;
-  /** Members without data in the folder, which are not started: where the others look for them. */
+  /** Addresses of members that have no data in the folder and are not started. */
   readonly absent?: Readonly<Record<ServerId, string>>;
-  /** Ids that were used before. */
+  /** Ids of removed servers, which cannot be reused. */
   readonly retired?: readonly ServerId[];
 }
 
-/** What a person chooses of it. */
+/** The command-line options that determine the plan. */
 export interface PlanOptions {
   readonly cluster: string;
   readonly data: string;
   /** The first server's Redis port. */
   readonly port: number;
-  /** How many. */
+  /** Number of servers. */
   readonly servers: number;
 }
 
-/** Whoever can connect can read and write everything, so nobody else can connect. */
+/** `start` listens only on loopback, because any client that connects has full access. */
 export const loopback = '127.0.0.1';
 
-/** Servers s1, s2 and so on, each on the port after the one before. */
+/** Plans servers s1, s2... on consecutive ports. */
 export function clusterPlan({ cluster, data, port, servers }: PlanOptions): ClusterPlan {
   const planned = Array.from({ length: servers }, (_, i): PlannedServer => {
     const id = `s${i + 1}`;
@@ -51,7 +49,7 @@ export function clusterPlan({ cluster, data, port, servers }: PlanOptions): Clus
   return { cluster, folder: data, servers: planned };
 }
 
-/** The addresses at which the servers hear each other, by server id. */
+/** Returns the Raft address of every member, by server id. */
 export function raftAddresses({
   servers,
   absent,
@@ -60,13 +58,13 @@ export function raftAddresses({
   return { ...absent, ...Object.fromEntries(present) };
 }
 
-/** The same without servers that have lost their data. */
+/** Returns the plan with the `lost` servers marked as absent. */
 export function planWithout(plan: ClusterPlan, lost: readonly PlannedServer[]): ClusterPlan {
   const absent = raftAddresses({ ...plan, servers: lost });
   return { ...plan, absent, servers: plan.servers.filter((server) => !lost.includes(server)) };
 }
 
-/** How to put a new server in the place of each that is absent, as commands to type. */
+/** Returns the commands that replace each absent server with a new one. */
 export function replacementLines(plan: ClusterPlan): readonly string[] {
   const { cluster, folder, servers, absent = {}, retired = [] } = plan;
   const used = [...servers.map(({ id }) => id), ...Object.keys(absent), ...retired];

@@ -44,7 +44,7 @@ const rows = [
 ];
 
 describe('the table of a cluster', () => {
-  it('shows who listens where, who leads, terms and indexes, and nothing of who is down', () => {
+  it('shows addresses, roles, terms and indexes, and dashes for a server that is down', () => {
     expect(clusterTable(rows, 100, false)).toEqual([
       'SERVER  PROCESS  REDIS CLIENTS   ROLE           TERM   COMMIT  APPLIED  FOLDER',
       's1      4000001  127.0.0.1:7001  leader           12  1234567  1234567  data/s1',
@@ -53,7 +53,7 @@ describe('the table of a cluster', () => {
     ]);
   });
 
-  it('shows which groups each server leads, where there are several', () => {
+  it('shows which groups each server leads, if there are several', () => {
     const groups = { main: status('leader', 2), 'main/2': status('follower', 3) };
     const both = { main: status('follower', 2), 'main/2': status('leader', 3) };
     const several = [
@@ -73,11 +73,11 @@ describe('the table of a cluster', () => {
     for (const line of clusterTable(rows, 1000, false)) expect(line.length).toBeLessThan(80);
   });
 
-  it('cuts its lines rather than have them wrap', () => {
+  it('truncates lines instead of wrapping them', () => {
     for (const line of clusterTable(rows, 40, false)) expect(line.length).toBe(40);
   });
 
-  it('shows how it goes until a server has said what it is', () => {
+  it('shows the process state until a server reports its role', () => {
     const lines = clusterTable([row(1, { state: 'starting' }), row(2, {})], 80, false);
     expect(lines[1]).toContain('starting');
     expect(lines[2]).toContain('up');

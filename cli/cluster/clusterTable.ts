@@ -1,20 +1,18 @@
-/** The servers of `start` as a table: who listens where, who leads, and how far each has come. */
+/** Formats the servers of `start` as a table of addresses, roles and progress. */
 import type { Status } from '../../actors/observing/status.js';
 import { type Column, textTable } from '../terminal/textTable.js';
 import type { Statuses } from './report.js';
 import type { ServerState } from './serverProcess.js';
 
-/** What is shown of one server. */
 export interface ServerRow {
   readonly id: string;
-  /** Of its process. */
   readonly pid: number | undefined;
-  /** Where its Redis clients connect. */
+  /** The address for Redis clients. */
   readonly address: string;
   readonly folder: string;
   readonly state: ServerState;
   readonly status: Status | undefined;
-  /** What it is doing in each of its groups, where it has several. */
+  /** The server's status in each group that it hosts. */
   readonly groups?: Statuses;
 }
 
@@ -23,10 +21,10 @@ const right = (title: string): Column => ({ title, align: 'right' });
 
 const [whose, folder] = [[left('SERVER'), right('PROCESS'), left('REDIS CLIENTS')], left('FOLDER')];
 const columns = [...whose, left('ROLE'), right('TERM'), right('COMMIT'), right('APPLIED'), folder];
-/** Where servers belong to several groups. */
+/** The columns if processes host several groups. */
 const groupColumns = [...whose, left('STATE'), left('LEADS'), right('APPLIED'), folder];
 
-/** A header, and one line for each server; none is wider than `width`. */
+/** Returns a header and a line per server, truncated to `width`. */
 export function clusterTable(
   rows: readonly ServerRow[],
   width: number,
@@ -41,7 +39,7 @@ export function clusterTable(
   return lines.map((line, i) => (i === 0 ? styled('2', line) : inColor(line, rows[i - 1]!)));
 }
 
-/** The paper's word where a server is at work, else how it goes. */
+/** Returns the Raft role of a running server, or else the state of its process. */
 export function roleText({ state, status }: ServerRow): string {
   if (state !== 'up' || status === undefined) return state;
   return status.role === 'preCandidate' ? 'pre-candidate' : status.role;
@@ -55,7 +53,7 @@ function cellsOf(row: ServerRow): string[] {
   return [id, shown[0]!, address, roleText(row), ...shown.slice(1), folder];
 }
 
-/** Entries of all groups are counted together: they tell whether something happens. */
+/** Sums the applied entries of all groups, which is enough to show activity. */
 function groupCellsOf({ id, pid, address, folder, state, groups = {} }: ServerRow): string[] {
   const statuses = Object.entries(groups);
   const isUp = state === 'up';
@@ -81,7 +79,7 @@ function inColor(line: string, row: ServerRow): string {
   }
 }
 
-/** In the style of an ANSI escape: 1 bold, 2 faint, 31 red, 32 green, 33 yellow. */
+/** Applies an ANSI style: 1 bold, 2 faint, 31 red, 32 green, 33 yellow. */
 function styled(style: string, line: string): string {
   return `\u001B[${style}m${line}\u001B[0m`;
 }

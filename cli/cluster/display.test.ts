@@ -4,9 +4,7 @@ import type { Output } from '../terminal/linesInPlace.js';
 import type { ServerRow } from './clusterTable.js';
 import { displayOn } from './display.js';
 
-/**
- * A terminal that understands what the table needs: the cursor goes up, and the rest is cleared.
- */
+/** A fake terminal that supports moving the cursor up and clearing the rest of the screen. */
 class Screen implements Output {
   readonly isTTY = true;
   readonly columns = 80;
@@ -42,11 +40,11 @@ function rows(leader: number, term: number, state: ServerRow['state'] = 'up'): S
   });
 }
 
-describe('what start shows on a terminal', () => {
+describe('the output of start on a terminal', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  it('is one table, drawn anew in its place, with the lines that stay above it', () => {
+  it('is one table that is redrawn in place, below the permanent lines', () => {
     const screen = new Screen();
     const display = displayOn(screen);
     display.say('welcome');
@@ -68,7 +66,7 @@ describe('what start shows on a terminal', () => {
     ]);
   });
 
-  it('is drawn a few times a second at most, and not at all where nothing changes', () => {
+  it('is redrawn at most a few times per second, and only on change', () => {
     const screen = new Screen();
     const display = displayOn(screen);
     for (let ms = 0; ms < 1_000; ms++) {
@@ -84,7 +82,7 @@ describe('what start shows on a terminal', () => {
     expect(screen.writes).toBe(writes);
   });
 
-  it('is the latest when it is closed, with nothing left to draw', () => {
+  it('shows the latest state when closed, and leaves no timer', () => {
     const screen = new Screen();
     const display = displayOn(screen);
     display.show(rows(1, 2));
@@ -94,8 +92,8 @@ describe('what start shows on a terminal', () => {
   });
 });
 
-describe('what start shows elsewhere', () => {
-  it('is a line when all servers are up and one leads, and one for each leader after that', () => {
+describe('the output of start without a terminal', () => {
+  it('is a line when all servers are up with a leader, and a line for each new leader', () => {
     const lines: string[] = [];
     const display = displayOn({ write: (text) => lines.push(text) });
     display.show(rows(0, 0, 'starting'));
@@ -110,7 +108,7 @@ describe('what start shows elsewhere', () => {
     ]);
   });
 
-  it('names the leader of each group where there are several', () => {
+  it('names the leader of each group if there are several', () => {
     const lines: string[] = [];
     const display = displayOn({ write: (text) => lines.push(text) });
     const both = (one: number, other: number): ServerRow[] => {
@@ -130,7 +128,7 @@ describe('what start shows elsewhere', () => {
     ]);
   });
 
-  it('believes the leader of the highest term, when an older one has not heard of it yet', () => {
+  it('prefers the leader with the highest term to a deposed one', () => {
     const lines: string[] = [];
     const display = displayOn({ write: (text) => lines.push(text) });
     display.show([...rows(1, 2), ...rows(3, 3)]);

@@ -1,23 +1,19 @@
-/**
- * What `start` shows: on a terminal a table that is drawn anew in its place, elsewhere a line for
- * each change.
- */
+/** The output of `start`: a live table on a terminal, and otherwise a line per change of leader. */
 
 import type { Output } from '../terminal/linesInPlace.js';
 import { Redrawn } from '../terminal/redrawn.js';
 import { clusterTable, roleText, type ServerRow } from './clusterTable.js';
 
-/** Where `start` shows what happens. */
 export interface Display {
-  /** The servers as they are now. */
+  /** Updates the displayed state of the servers. */
   show(rows: readonly ServerRow[]): void;
-  /** A line that stays. */
+  /** Prints a permanent line. */
   say(line: string): void;
-  /** Shows the latest, and no more after it. */
+  /** Draws the final state and stops updating. */
   close(): void;
 }
 
-/** The display that fits where the output goes. */
+/** Returns the display that suits the output stream. */
 export function displayOn(output: Output): Display {
   return output.isTTY === true ? new LiveTable(output) : new ChangeLines(output);
 }
@@ -50,7 +46,7 @@ class LiveTable implements Display {
 class ChangeLines implements Display {
   readonly #output: Output;
   #isUp = false;
-  /** Who leads, by group. */
+  /** The last line printed about each group's leader. */
   readonly #leaders = new Map<string, string>();
 
   constructor(output: Output) {
@@ -76,13 +72,13 @@ class ChangeLines implements Display {
   close(): void {}
 }
 
-/** The leader of the highest term: one of an earlier term has not heard of it yet. */
+/** Returns the leader with the highest term. A deposed leader may still claim the role. */
 export function leaderOf(rows: readonly ServerRow[]): ServerRow | undefined {
   const leaders = rows.filter((row) => roleText(row) === 'leader');
   return leaders.sort((a, b) => b.status!.term - a.status!.term)[0];
 }
 
-/** Who leads each group, in words; undefined while one has no leader. */
+/** Describes the leader of each group. Returns undefined while any group has none. */
 function leadersOf(rows: readonly ServerRow[]): ReadonlyMap<string, string> | undefined {
   const names = [...new Set(rows.flatMap(({ groups = {} }) => Object.keys(groups)))];
   const leaders = new Map<string, string>();

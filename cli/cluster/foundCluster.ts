@@ -1,8 +1,7 @@
 /**
- * Decides whether the cluster of `start` is to be founded, and founds it: only where no server has
- * data. A folder that is empty while others are not has been wiped. Its server has forgotten its
- * votes and what it acknowledged, and founded anew it could lose for all what a majority had
- * promised: it stays away until another takes its place.
+ * Bootstraps the cluster of `start`, but only if no server has data. A folder that is empty while
+ * others are not has been wiped. Its server has forgotten its votes and acknowledged entries, so
+ * bootstrapping it again could lose committed data. It stays down until it is replaced.
  */
 import { unlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -16,12 +15,12 @@ import {
 import { Refusal, refuse } from '../refusal.js';
 import { type ClusterPlan, type PlannedServer, raftAddresses } from './clusterPlan.js';
 
-/** Looks into a server's folder without changing anything. Rejects with a {@link Refusal}. */
+/** Inspects a server's folder without modifying it. Rejects with a {@link Refusal}. */
 export async function folderContent(folder: string): Promise<FolderContent> {
   return promisify(inspectFolder)(folder).catch(refuse);
 }
 
-/** Why a founded folder is not that of a server; undefined if it is. */
+/** Returns an error message if the folder belongs to another server or cluster. */
 export function foreignFolder(
   folder: string,
   content: FolderContent & { type: 'founded' },
@@ -34,8 +33,8 @@ export function foreignFolder(
 }
 
 /**
- * Answers whether it founded the cluster, or found it, and which servers have lost their data.
- * Rejects with a {@link Refusal} and leaves nothing founded where a majority has.
+ * Returns whether it bootstrapped a new cluster, and which servers have lost their data. Rejects
+ * with a {@link Refusal}, changing nothing, if the servers with data are not a majority.
  */
 export async function foundCluster(
   plan: ClusterPlan,
@@ -50,7 +49,10 @@ export async function foundCluster(
   return { isNew: false, lost: empty };
 }
 
-/** The servers without data. Rejects with a {@link Refusal} where a folder is another server's. */
+/**
+ * Returns the servers without data. Rejects with a {@link Refusal} if a folder belongs to another
+ * server.
+ */
 export async function emptyServers(plan: ClusterPlan): Promise<readonly PlannedServer[]> {
   const empty: PlannedServer[] = [];
   for (const server of plan.servers) {
@@ -70,7 +72,10 @@ function assertOwn(
   if (foreign !== undefined) throw new Refusal(foreign);
 }
 
-/** A cluster of five of which three are started would be a cluster that cannot lose any. */
+/**
+ * Rejects if the folder has more servers than planned. Starting three of five would tolerate no
+ * failure.
+ */
 async function assertNoOthers({ folder, servers }: ClusterPlan): Promise<void> {
   const next = `s${servers.length + 1}`;
   const content = await folderContent(join(folder, next));
@@ -84,13 +89,14 @@ function wiped({ folder, servers }: ClusterPlan, empty: readonly PlannedServer[]
   const are = empty.length === 1 ? 'is' : 'are';
   const left = servers.find((server) => !empty.includes(server))!;
   return (
-    `${folders} ${are} empty, and the other servers are no majority: restore a backup made since ` +
-    `they last stopped; or see with "raftchart recover --data ${left.folder}" what is left; or, ` +
-    `if this cluster never held anything that matters, remove ${folder} and start again`
+    `${folders} ${are} empty, and the other servers are not a majority: restore a backup ` +
+    'made since they last stopped; or inspect the remaining data with "raftchart recover ' +
+    `--data ${left.folder}"; or, if the data does not matter, remove ${folder} and start ` +
+    'again'
   );
 }
 
-/** Founds these servers of a cluster, or none. Rejects with a {@link Refusal}. */
+/** Bootstraps all of `newServers`, or none. Rejects with a {@link Refusal}. */
 export async function foundAll(plan: ClusterPlan, newcomers = plan.servers): Promise<void> {
   const { cluster } = plan;
   const servers = raftAddresses(plan);
@@ -102,8 +108,8 @@ export async function foundAll(plan: ClusterPlan, newcomers = plan.servers): Pro
       founded.push(server);
     }
   } catch (error) {
-    // Nobody has been promised anything yet. Without its identity a folder is unfounded, and the
-    // next start founds all.
+    // Rolling back is safe, since no server has run. A folder without its identity file counts as
+    // empty, so the next start bootstraps all.
     for (const { folder } of founded) await unlink(join(folder, identityName));
     refuse(error);
   }

@@ -1,4 +1,4 @@
-/** `raftchart init`: founds one server's part of a new cluster, and starts nothing. */
+/** `raftchart init`: bootstraps one server of a new cluster without starting it. */
 import { promisify } from 'node:util';
 import type { ServerId } from '../../machines/entry.js';
 import { groupName, groupNumber } from '../../services/kv/hosting/groupName.js';
@@ -7,28 +7,26 @@ import { Refusal, refuse } from '../refusal.js';
 import { folderContent } from './foundCluster.js';
 import { assertApart, groupAddresses } from './groups/groupPorts.js';
 
-/** Which server this is, and of which cluster. */
 export interface InitOptions {
   readonly id: ServerId;
   readonly cluster: string;
-  /** Addresses by server id: all the servers of the new cluster, the own one among them. */
+  /** The addresses of all initial members, including this server, by id. */
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly data: string;
-  /** In so many groups, among which the keys are divided (1). */
+  /** Number of Raft groups among which the keys are divided. Default: 1. */
   readonly groups?: number;
 }
 
-/** Prints what it founded. Rejects with a {@link Refusal}. */
+/** Prints what it bootstrapped. Rejects with a {@link Refusal}. */
 export async function init(options: InitOptions): Promise<void> {
   const founded = await found(options);
   const { id, data } = options;
-  console.log(`founded server ${id} of cluster ${founded.join(', ')} in ${data}`);
+  console.log(`bootstrapped server ${id} of cluster ${founded.join(', ')} in ${data}`);
 }
 
 /**
- * Founds the server in its empty folder, and answers in which groups. One that is there may be
- * given more of them. Rejects with a {@link Refusal}, and changes nothing where there is nothing to
- * found.
+ * Bootstraps the server in each group that its folder does not have yet, and returns the names of
+ * those groups. Rejects with a {@link Refusal}, changing nothing, if it has them all.
  */
 export async function found(options: InitOptions): Promise<readonly string[]> {
   const { id, cluster, servers, data, groups = 1 } = options;

@@ -1,4 +1,4 @@
-/** `raftchart get` and `raftchart set`: one key, at any server. */
+/** `raftchart get` and `raftchart set`: read or write one key through any server. */
 import process from 'node:process';
 import { type Address, parseAddress } from '../../actors/transport/address.js';
 import { addressText } from '../optionValues.js';
@@ -6,16 +6,12 @@ import { Refusal } from '../refusal.js';
 import { askRedis, assertNoError } from './askRedis.js';
 import type { RedisReply } from './redisReplies.js';
 
-/** Which server is asked. */
 export interface KeyOptions {
   readonly connect: Address;
   readonly password?: string;
 }
 
-/**
- * Prints the value as it is, and a line end. Rejects with a {@link Refusal} where there is no such
- * key.
- */
+/** Prints the raw value and a newline. Rejects with a {@link Refusal} if the key does not exist. */
 export async function getKey(key: string, { connect, password }: KeyOptions): Promise<void> {
   const reply = await askForKey(connect, ['GET', key], password);
   if (reply.type !== 'bytes') throw new Refusal(`there is no key ${JSON.stringify(key)}`);
@@ -23,18 +19,18 @@ export async function getKey(key: string, { connect, password }: KeyOptions): Pr
   process.stdout.write('\n');
 }
 
-/** Prints OK once the value is on a majority's disks. */
+/** Prints OK once the value is durable on a majority. */
 export async function setKey(
   key: string,
   value: string,
   { connect, password }: KeyOptions,
 ): Promise<void> {
   const reply = await askForKey(connect, ['SET', key, value], password);
-  if (reply.type !== 'text') throw new Refusal(`${addressText(connect)} gave no sensible answer`);
+  if (reply.type !== 'text') throw new Refusal(`${addressText(connect)} sent an unexpected reply`);
   console.log(reply.text);
 }
 
-/** With `--redis-cluster` a server may name another one, which has the key. */
+/** Follows the MOVED redirects that a server with `--redis-cluster` may send. */
 async function askForKey(
   address: Address,
   command: readonly string[],

@@ -15,7 +15,7 @@ afterEach(async () => {
   await place.remove();
 });
 
-it('one small server lets the whole cluster refuse writes, until keys are deleted', async () => {
+it('one full server makes the cluster reject writes until keys are deleted', async () => {
   cluster = await ServedCluster.of(place, 2);
   const [large, small] = cluster.servers;
   cluster.serve(large!, '--maxmemory=0');

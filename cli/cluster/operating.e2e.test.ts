@@ -6,7 +6,7 @@ import { type CommandRun, mainPath, Workplace } from '../commandRun.fixture.js';
 import { asked } from './printed.fixture.js';
 import { ServedCluster, type ServedServer } from './serveRun.fixture.js';
 
-// One cluster for all of them, in this order: processes take their time.
+// The tests share one cluster and run in order, because processes are slow to start.
 let place: Workplace;
 let cluster: ServedCluster;
 
@@ -45,15 +45,15 @@ describe('operating a cluster', () => {
     });
   });
 
-  it('hands leadership over to whom it is told, and says so', async () => {
-    // One that takes longer than an election timeout is given up, and may be ordered again.
+  it('transfers leadership to the requested server, and reports it', async () => {
+    // A transfer that exceeds an election timeout is aborted, so it is retried.
     await eventually(async () => {
       const leader = await cluster.leader();
       const other = cluster.servers.find((server) => server !== leader) as ServedServer;
       const { exitCode, stdout } = await ask('transfer', '--to', other.id);
       expect(stdout).toMatch(
         new RegExp(
-          `^${other.id} leads in term \\d+, after \\d+ ms; before it ${leader.id}\n$`,
+          `^${other.id} leads in term \\d+, after \\d+ ms; previous leader: ${leader.id}\n$`,
           'u',
         ),
       );
@@ -64,7 +64,7 @@ describe('operating a cluster', () => {
     });
   });
 
-  it('is no cluster for jobs, which is said in one line', async () => {
+  it('rejects MapReduce commands in one line', async () => {
     const { raftPort } = cluster.servers[0]!;
     const run = ['run', '--app=wordCount', `--out=${path.join(place.folder, 'none')}`];
     const words = [['status'], ['worker'], [...run, path.join(place.folder, 's1', 'identity')]];
@@ -76,13 +76,13 @@ describe('operating a cluster', () => {
     }
   });
 
-  it('refuses to hand over to a stranger, in one line', async () => {
+  it('rejects a transfer to an unknown server in one line', async () => {
     const { exitCode, stderr } = await ask('transfer', '--to', 's9');
     expect(exitCode).toBe(1);
     expect(stderr).toMatch(/^raftchart: [^\n]*server s9 is no other voter[^\n]*\n$/u);
   });
 
-  it('has every server take a snapshot', async () => {
+  it('makes every server take a snapshot', async () => {
     await eventually(() => cluster.client(cluster.servers[0]!).set('key', 'value'));
     const { exitCode, stdout } = await ask('snapshot');
     expect(exitCode).toBe(0);
@@ -93,7 +93,7 @@ describe('operating a cluster', () => {
     }
   });
 
-  it('has figures for monitoring in INFO', async () => {
+  it('has monitoring metrics in INFO', async () => {
     const wanted = ['snapshot_index', 'base_index', 'sessions', 'disk', 'transfer_to'];
     const follower =
       /^follower_s\d:state=replicating,match=\d+,lag_entries=\d+,lag_bytes=\d+,lag_ms=\d+/gmu;
@@ -105,7 +105,7 @@ describe('operating a cluster', () => {
     });
   });
 
-  it('watches until nobody reads it any more, and ends without a word', async () => {
+  it('stops watching silently when its output is closed', async () => {
     const watching = `"${process.execPath}" "${mainPath}" status --watch --connect`;
     const run = place.runLine(`${watching} ${cluster.connect} | head -n 2`, {});
     expect(await run.ended).toBe(0);
@@ -113,7 +113,7 @@ describe('operating a cluster', () => {
     expect(run.stderr).toBe('');
   });
 
-  it('watches until it is interrupted, and ends well', async () => {
+  it('watches until it is interrupted, and exits with 0', async () => {
     const run = place.run('status', '--watch', '--connect', cluster.connect);
     await eventually(() => {
       expect(run.stdout.match(/ leader /gu)?.length).toBeGreaterThan(1);
@@ -124,7 +124,7 @@ describe('operating a cluster', () => {
     expect(run.stderr).toBe('');
   });
 
-  it('says as JSON what is known, and which server does not answer', async () => {
+  it('prints the status as JSON, including a server that does not respond', async () => {
     const [first] = cluster.servers as [ServedServer];
     first.run!.signal('SIGTERM');
     expect(await first.run!.ended).toBe(0);
@@ -149,10 +149,10 @@ describe('raftchart init', () => {
   const init = (...words: string[]) =>
     asked('init', '--id=s1', '--servers=s1=127.0.0.1:1', `--data=${folder()}`, ...words);
 
-  it('founds a folder once, and starts nothing', async () => {
+  it('bootstraps a folder once, and starts nothing', async () => {
     expect(await init('--cluster=north')).toEqual({
       exitCode: 0,
-      stdout: `founded server s1 of cluster north in ${folder()}\n`,
+      stdout: `bootstrapped server s1 of cluster north in ${folder()}\n`,
       stderr: '',
     });
     const again = await init('--cluster=north');

@@ -1,6 +1,6 @@
 /**
- * What a command prints and how it ends, for tests that call it as the program does: a process for
- * each would take ten times as long.
+ * Runs CLI commands inside the test process and captures their output, which is ten times faster
+ * than spawning them.
  */
 import { expect, vi } from 'vitest';
 import { type Actions, program } from '../program.js';
@@ -13,7 +13,7 @@ import { snapshot } from './snapshot.js';
 import { status } from './status.js';
 import { transfer } from './transfer.js';
 
-/** How a process with the same words would end, and what it would print. */
+/** The exit code and output that a process with the same arguments would have. */
 export interface Outcome {
   readonly exitCode: number;
   readonly stdout: string;
@@ -34,7 +34,7 @@ const operating = {
 };
 
 /**
- * Of a command that asks running servers, or founds one. One at a time, since all of them print to
+ * Runs `init` or a command that talks to running servers. Calls must not overlap, since they share
  * one console.
  */
 export async function asked(...words: readonly string[]): Promise<Outcome> {
@@ -45,7 +45,7 @@ export async function asked(...words: readonly string[]): Promise<Outcome> {
   return { exitCode: refusal.exitCode, stdout, stderr: `raftchart: ${refusal.message}\n` };
 }
 
-/** Its lines; a refusal is the last one. */
+/** Returns the output of `run`, with the message of a `Refusal` as the last line. */
 export async function printed(run: () => Promise<void>): Promise<string> {
   const { lines, refusal } = await heard(run);
   return `${lines.join('')}${refusal?.message ?? ''}`.trimEnd();

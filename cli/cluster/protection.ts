@@ -1,6 +1,6 @@
 /**
- * What protects the port of servers and native clients, as options: TLS, a token, or the trust in a
- * network. `docs/security.md` says what each is worth.
+ * Command-line options that secure the Raft port: TLS, a client token, or explicit trust in the
+ * network. `docs/security.md` describes what each protects against.
  */
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
@@ -8,18 +8,18 @@ import type { TlsOptions } from '../../actors/transport/tcp/nodeTls.js';
 import { Refusal } from '../refusal.js';
 
 export interface ProtectionOptions {
-  /** Files: the CA of the servers, and the own certificate and key. */
+  /** Paths of the servers' CA certificate, and of this process's certificate and key. */
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
-  /** Of a server: the CA of native clients. */
+  /** Servers only: path of the CA certificate for native clients. */
   readonly tlsClientCa?: string;
-  /** The file that holds what native clients must know. */
+  /** Path of the token that native clients must present. */
   readonly clientTokenFile?: string;
   readonly plainTextBeyondLoopback?: boolean;
 }
 
-/** Adds the options of a server. */
+/** Adds the security options of a server. */
 export function addServerProtection(serve: Command): Command {
   serve
     .option('--tls-ca <file>', 'certificate of the CA that signed the servers; turns on TLS')
@@ -30,7 +30,7 @@ export function addServerProtection(serve: Command): Command {
     .option('--tls-key <file>', 'key of that certificate')
     .option(
       '--tls-client-ca <file>',
-      'certificate of the CA that signed native clients, if it is another one',
+      'certificate of the CA that signed native clients, if it differs',
     )
     .option(
       '--client-token-file <file>',
@@ -39,7 +39,7 @@ export function addServerProtection(serve: Command): Command {
   return addPlainText(serve);
 }
 
-/** Adds the options of a native client. */
+/** Adds the security options of a native client. */
 export function addClientProtection(command: Command): Command {
   command
     .option('--tls-ca <file>', 'certificate of the CA that signed the servers, if they use TLS')
@@ -53,11 +53,11 @@ export function addClientProtection(command: Command): Command {
 }
 
 function addPlainText(command: Command): Command {
-  const text = 'allow other machines without TLS: anybody who reaches the port has full control';
+  const text = 'allow other machines without TLS: any host that reaches the port has full control';
   return command.option('--plain-text-beyond-loopback', text);
 }
 
-/** Ends the command of a server with an error where it has some of the TLS options, but not all. */
+/** Fails with a usage error if a server has some but not all of the required TLS options. */
 export function assertWholeTls(options: ProtectionOptions, command: Command): void {
   const { tlsCa, tlsCert, tlsKey, tlsClientCa } = options;
   const isAny = [tlsCa, tlsCert, tlsKey, tlsClientCa].some((file) => file !== undefined);
@@ -65,7 +65,10 @@ export function assertWholeTls(options: ProtectionOptions, command: Command): vo
   if (isAny && !isWhole) command.error('error: TLS needs --tls-ca, --tls-cert and --tls-key');
 }
 
-/** The same of a client, which may do without a certificate of its own. */
+/**
+ * Fails with a usage error if a client's TLS options are inconsistent. A client needs no
+ * certificate.
+ */
 export function assertClientTls(options: ProtectionOptions, command: Command): void {
   const { tlsCa, tlsCert, tlsKey } = options;
   const isHalf = (tlsCert === undefined) !== (tlsKey === undefined);
@@ -74,15 +77,15 @@ export function assertClientTls(options: ProtectionOptions, command: Command): v
   command.error('error: TLS needs --tls-ca, and --tls-cert and --tls-key together or a token');
 }
 
-/** The files of TLS; undefined where there is none. */
+/** Returns the paths of the TLS files, or undefined if TLS is off. */
 export function tlsPathsOf(options: ProtectionOptions): TlsOptions | undefined {
   const { tlsCa: ca, tlsCert: cert, tlsKey: key, tlsClientCa: clientCa } = options;
   return ca === undefined ? undefined : { ca, cert, key, clientCa };
 }
 
 /**
- * What the file holds, without the line end that editors put there. Throws a {@link Refusal} where
- * it cannot be read, or is empty.
+ * Reads a token file, without its trailing newline. Throws a {@link Refusal} if it is unreadable or
+ * empty.
  */
 export function tokenIn(file: string | undefined): string | undefined {
   if (file === undefined) return undefined;

@@ -15,7 +15,7 @@ describe('replies of a Redis server', () => {
     { type: 'bytes', bytes: bytesOf('\r\n+no\r\n') },
   ];
 
-  it('are the same however they are cut into chunks', () => {
+  it('are the same however the stream is split into chunks', () => {
     const cuts = fc.array(fc.nat(text.length), { maxLength: 8 });
     fc.assert(
       fc.property(cuts, (positions) => {
@@ -33,7 +33,7 @@ describe('replies of a Redis server', () => {
   });
 
   it.each(['HTTP/1.1 400 Bad Request\r\n', '*1\r\n+a\r\n', '$1x\r\n', '$9999999999\r\n', '\r\n'])(
-    'are not %j',
+    'do not include %j',
     (other) => {
       expect(new RedisReplies().push(bytesOf(other))).toContain('Redis');
     },

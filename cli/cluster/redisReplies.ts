@@ -3,22 +3,21 @@
  * RESP3.
  */
 
-/** What a server has answered to one command. */
 export type RedisReply =
   | { readonly type: 'text' | 'error'; readonly text: string }
   | { readonly type: 'bytes'; readonly bytes: Uint8Array }
   | { readonly type: 'null' };
 
-/** A reply is at most so long, in bytes; a server of ours takes values of 8 MiB. */
+/** Well above the 8 MiB that a server allows for a value. */
 const replyBytesMax = 64 * 1024 * 1024;
 const lineFeed = 10;
 
-/** Gathers replies out of chunks. */
+/** Parses replies from a stream of chunks. */
 export class RedisReplies {
   readonly all: RedisReply[] = [];
   #kept = new Uint8Array(0);
 
-  /** Answers what is wrong with what came, if anything is. */
+  /** Parses a chunk. Returns an error message if the data is invalid. */
   push(chunk: Uint8Array): string | undefined {
     const bytes = joined(this.#kept, chunk);
     let at = 0;
@@ -35,8 +34,8 @@ export class RedisReplies {
 }
 
 /**
- * The reply that begins at `start` and where it ends; undefined if it is not whole, a text if it is
- * none.
+ * Parses the reply at `start`. Returns undefined if it is incomplete, or an error message if it is
+ * invalid.
  */
 function replyAt(
   bytes: Uint8Array,
@@ -50,7 +49,7 @@ function replyAt(
   if (line.startsWith('+') || line.startsWith(':'))
     return { reply: { type: 'text', text }, end: lineEnd };
   if (line === '$-1') return { reply: { type: 'null' }, end: lineEnd };
-  if (!/^\$\d{1,9}$/u.test(line)) return 'what it says is not the language of Redis';
+  if (!/^\$\d{1,9}$/u.test(line)) return 'it does not speak the Redis protocol';
   const end = lineEnd + Number(text);
   if (bytes.length < end + 2) return undefined;
   return { reply: { type: 'bytes', bytes: bytes.slice(lineEnd, end) }, end: end + 2 };

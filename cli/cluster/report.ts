@@ -1,20 +1,17 @@
-/**
- * What `start` and its servers, which are processes of their own, say to each other over their
- * channel.
- */
+/** The IPC messages between `start` and its server processes. */
 import type { Status } from '../../actors/observing/status.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 
-/** What a server is doing in each of its groups, by their names. */
+/** A process's status in each group that it hosts, by group name. */
 export type Statuses = Readonly<Record<string, Status>>;
 
 /** From a server to `start`. */
 export type Report =
-  /** It takes Redis clients now. */
+  /** The server accepts Redis clients. */
   | { readonly type: 'listening' }
-  /** It was removed from its cluster, and ends for good. */
+  /** The server was removed from its cluster, and exits permanently. */
   | { readonly type: 'removed' }
-  /** What it is doing has changed: in its first group, and in each by its name. */
+  /** The status has changed. `status` is that of the first group. */
   | { readonly type: 'status'; readonly status: Status; readonly groups: Statuses }
   | { readonly type: 'notice'; readonly notice: Notice };
 
@@ -23,5 +20,5 @@ export interface Order {
   readonly type: 'stop';
 }
 
-/** The table of `start` is at most so much behind, ms. */
+/** Interval at which a server reports changed indexes. */
 export const statusIntervalMs = 250;

@@ -17,7 +17,7 @@ beforeEach(async () => {
 
 afterEach(() => place.remove());
 
-/** A cluster of one server: it elects itself. */
+/** Starts a single-server cluster, which elects itself. */
 function serve(...words: string[]): CommandRun {
   return place.run(
     'serve',
@@ -46,7 +46,7 @@ async function refused(run: CommandRun): Promise<string> {
 }
 
 describe('raftchart serve', () => {
-  it('founds on demand, serves get, set and status, and stops on a signal', async () => {
+  it('bootstraps on request, serves get, set and status, and stops on a signal', async () => {
     const first = serve('--bootstrap');
     await first.printed(/leader in term/u);
     expect(await ask('set', 'key', 'vålue')).toEqual({ exitCode: 0, stdout: 'OK\n', stderr: '' });
@@ -66,14 +66,14 @@ describe('raftchart serve', () => {
     expect((await ask('get', 'key')).stdout).toBe('vålue\n');
   });
 
-  it('refuses a folder that was never founded, and leaves it alone', async () => {
+  it('rejects a folder that was never bootstrapped, and leaves it alone', async () => {
     const line = await refused(serve());
-    expect(line).toContain('server s1 was never founded in folder');
+    expect(line).toContain('server s1 was never bootstrapped in folder');
     expect(line).toContain('--bootstrap');
     expect(existsSync(path.join(place.folder, 'folder'))).toBe(false);
   });
 
-  it('refuses what belongs to another server or cluster, or is founded already', async () => {
+  it('rejects the folder of another server or cluster, and a second bootstrap', async () => {
     const run = serve('--found');
     await run.printed(/leader in term/u);
     run.signal('SIGINT');
@@ -86,7 +86,7 @@ describe('raftchart serve', () => {
     }
   });
 
-  it.each(['redis', 'raft'] as const)('refuses a taken port (%s)', async (which) => {
+  it.each(['redis', 'raft'] as const)('fails if a port is taken (%s)', async (which) => {
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(ports[which], '127.0.0.1', resolve));
     try {
@@ -96,28 +96,28 @@ describe('raftchart serve', () => {
     }
   });
 
-  it('refuses a file in the place of the folder', async () => {
+  it('fails if the data path is a file', async () => {
     writeFileSync(path.join(place.folder, 'folder'), 'a file');
     expect(await refused(serve('--bootstrap'))).toContain('choose another folder with --data');
   });
 
-  it.runIf(process.platform === 'linux')('refuses a folder in which it may not write', async () => {
+  it.runIf(process.platform === 'linux')('fails if the folder is not writable', async () => {
     const locked = path.join(place.folder, 'locked');
     mkdirSync(locked, { mode: 0o555 });
-    // Even the superuser makes no folders in /sys.
+    // Even root cannot create folders in /sys.
     const folder = process.getuid?.() === 0 ? '/sys/raftchart' : path.join(locked, 'folder');
     const line = await refused(serve('--bootstrap', `--data=${folder}`));
     expect(line).toContain(`${folder}: permission denied; choose another folder with --data`);
   });
 
-  it.runIf(process.platform === 'linux')('refuses a folder on which a server runs', async () => {
+  it.runIf(process.platform === 'linux')('fails if another server uses the folder', async () => {
     await serve('--bootstrap').printed(/leader in term/u);
     const [redis, raft] = await freePorts(2);
     const second = serve(`--servers=s1=127.0.0.1:${raft}`, `--redis=127.0.0.1:${redis}`);
     expect(await refused(second)).toContain('a server is running on folder already');
   });
 
-  it('founds what was not founded to the end before', async () => {
+  it('completes an interrupted bootstrap', async () => {
     mkdirSync(path.join(place.folder, 'folder'));
     writeFileSync(path.join(place.folder, 'folder', 'wal-0000000001.log'), new Uint8Array(4096));
     await serve('--bootstrap').printed(/leader in term/u);
@@ -125,7 +125,7 @@ describe('raftchart serve', () => {
 });
 
 describe('raftchart get, set and status', () => {
-  it('say in one line where no server answers', async () => {
+  it('report an unreachable server in one line', async () => {
     const address = `127.0.0.1:${ports.redis}`;
     for (const words of [['get', 'key'], ['set', 'key', 'value'], ['status']]) {
       const { exitCode, stderr } = await ask(...words);
@@ -135,19 +135,19 @@ describe('raftchart get, set and status', () => {
     }
   });
 
-  it('say that a set may have taken effect when the answer does not come', async () => {
+  it('warn that a set may have taken effect if the reply is lost', async () => {
     const deaf = createServer((socket) => socket.once('data', () => socket.destroy()));
     await new Promise<void>((resolve) => deaf.listen(ports.redis, '127.0.0.1', resolve));
     try {
       const { exitCode, stderr } = await ask('set', 'key', 'value');
       expect(exitCode).toBe(1);
-      expect(stderr).toContain('may have been set all the same');
+      expect(stderr).toContain('may have been set anyway');
     } finally {
       deaf.close();
     }
   });
 
-  it('say what the server says, when that is an error', async () => {
+  it('print the error replies of the server', async () => {
     await serve('--bootstrap', '--password=secret').printed(/leader in term/u);
     const { exitCode, stderr } = await ask('get', 'key');
     expect(exitCode).toBe(1);
@@ -158,7 +158,7 @@ describe('raftchart get, set and status', () => {
 });
 
 describe('bad usage', () => {
-  it('has exit code 2, and the word that was meant', async () => {
+  it('exits with 2, and suggests the intended option', async () => {
     const { exitCode, stdout, stderr } = await outcome(place.run('start', '--dta', 'x'));
     expect({ exitCode, stdout }).toEqual({ exitCode: 2, stdout: '' });
     expect(stderr).toContain('Did you mean --data?');

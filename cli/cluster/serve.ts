@@ -1,4 +1,4 @@
-/** `raftchart serve`: one server of a cluster, in this process, until it is told to stop. */
+/** `raftchart serve`: runs one server of a cluster in this process until it is stopped. */
 import process from 'node:process';
 import { promisify } from 'node:util';
 import type { Status } from '../../actors/observing/status.js';
@@ -19,40 +19,39 @@ import { type ProtectionOptions, tlsPathsOf, tokenIn } from './protection.js';
 import { statusIntervalMs } from './report.js';
 import { parentProcess, type StopMode, type Supervisor, terminal } from './supervisor.js';
 
-/** Besides what `drainMs` allows, stopping may take so long, ms: a transfer, and a last sync. */
+/** Shutdown time allowed beyond `drainMs`, for a leadership transfer and a final sync. */
 const stopMs = 5_000;
 
-/** Which server this is, and where it keeps and hears what. */
 export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOptions {
-  /** As `init` has them; without them, as the folder has them. */
+  /** As for `init`. Default: the addresses stored in the folder. */
   readonly servers?: InitOptions['servers'];
-  /** Where to hear the other servers, if not at the own one of their addresses. */
+  /** Where to listen for other servers. Default: this server's address in `servers`. */
   readonly listen?: Address;
   readonly redis: Address;
   readonly password?: string;
-  /** Whether Redis clients are treated as in Redis Cluster. */
+  /** Whether to behave like Redis Cluster towards Redis clients. */
   readonly redisCluster?: boolean;
-  /** Whether Redis clients on other machines need none. */
+  /** Whether to accept Redis clients from other machines without a password. */
   readonly redisWithoutPassword?: boolean;
-  /** Bytes of memory for the data; 0: no limit. */
+  /** Memory limit for the data, in bytes; 0 means no limit. */
   readonly maxmemory?: number;
-  /** How long answers are waited for when it stops, ms. */
+  /** How long shutdown waits for requests in flight. */
   readonly drainMs: number;
-  /** The shortest time without a leader after which there is an election, ms. */
+  /** The minimum election timeout. */
   readonly electionTimeoutMs?: number;
-  /** Whether to found it first. */
+  /** Whether to initialize the data folder first. */
   readonly bootstrap?: boolean;
-  /** Servers of the running cluster to which this one is to be added. */
+  /** Addresses of servers in the running cluster that this server joins. */
   readonly join?: readonly Address[];
-  /** Where the others will reach it, if not where it listens. */
+  /** The advertised address. Default: `listen`. */
   readonly address?: Address;
-  /** Whether `start` made this process, and is to be told how it goes. */
+  /** Whether `start` spawned this process and expects reports over IPC. */
   readonly supervised?: boolean;
 }
 
 /**
- * Answers when the server has been stopped. Rejects with a {@link Refusal} if it cannot start, or
- * fails later.
+ * Resolves when the server has stopped. Rejects with a {@link Refusal} if it cannot start, or fails
+ * later.
  */
 export async function serve(options: ServeOptions): Promise<void> {
   const { id, cluster, redis } = options;
@@ -70,7 +69,7 @@ export async function serve(options: ServeOptions): Promise<void> {
   }
 }
 
-/** Sees to it that the folder is this server's. */
+/** Bootstraps the folder, prepares it for joining, or checks that it belongs to this server. */
 async function prepare(options: ServeOptions): Promise<void> {
   const { servers = {}, join: addresses } = options;
   if (options.bootstrap === true) return void (await found({ ...options, servers }));
@@ -79,13 +78,16 @@ async function prepare(options: ServeOptions): Promise<void> {
   await join({ ...options, join: addresses, address: addressOf(options)! });
 }
 
-/** Where the others are to reach a server that was told of no others. */
+/** Returns the address that a joining server advertises. */
 function addressOf({ address, listen }: ServeOptions): string | undefined {
   const own = address ?? listen;
   return own === undefined ? undefined : addressText(own);
 }
 
-/** Makes the server once its groups are known; what is wrong with the options is said now. */
+/**
+ * Reads the TLS and token files now, so that errors surface early. Returns a factory that takes the
+ * hosted groups.
+ */
 function serverMaker(options: ServeOptions): (groups: readonly KvGroupOptions[]) => KvServer {
   const { id, cluster, servers = {}, listen, data, redis, password, drainMs } = options;
   const tls = tlsPathsOf(options);
@@ -110,7 +112,10 @@ function serverMaker(options: ServeOptions): (groups: readonly KvGroupOptions[])
   return (groups) => kvServer({ ...own, groups });
 }
 
-/** In the proportions of the defaults, so that one number is enough to tune a slow network. */
+/**
+ * Scales all timeouts in the proportions of the defaults, so that one option tunes for a slow
+ * network.
+ */
 function settingsOf(electionTimeoutMs: number | undefined): Partial<Settings> | undefined {
   if (electionTimeoutMs === undefined) return undefined;
   const part = (of: number) => Math.round(electionTimeoutMs * of);
@@ -128,12 +133,12 @@ async function run(server: KvServer, supervisor: Supervisor, options: ServeOptio
   let failure: Error | undefined;
   const stopped = new Promise<void>((resolve) => {
     const stop = (mode: StopMode): void => {
-      // The same once more must not cut short what has begun.
+      // A repeated signal must not interrupt a handover in progress.
       if (isStopping && mode === 'handOver') return;
       if (!isStopping) endAfter(options.drainMs + stopMs, supervisor);
       isStopping = true;
       const isLeader = Object.values(server.statuses()).some(({ role }) => role === 'leader');
-      // How a transfer fails is a notice; it stops all the same.
+      // A failed transfer is reported as a notice, and the server stops anyway.
       if (mode === 'handOver' && isLeader) server.transfer(undefined, () => server.stop(resolve));
       else server.stop(resolve);
     };
@@ -149,7 +154,7 @@ async function run(server: KvServer, supervisor: Supervisor, options: ServeOptio
   });
   server.onNotice((notice) => supervisor.report({ type: 'notice', notice }));
   const start = promisify((done: (error: Error | undefined) => void) => server.start(done));
-  // What is stopped while it starts does not start: that is no failure.
+  // A stop during startup makes `start` fail, which is not an error.
   await start().catch((error) => isStopping || refuse(error));
   const unwatch = watch(server, supervisor);
   for (const line of waitingLines(server.status(), options)) console.log(line);
@@ -158,29 +163,32 @@ async function run(server: KvServer, supervisor: Supervisor, options: ServeOptio
   if (failure !== undefined) refuse(failure);
 }
 
-/** What to do for a server that nobody has added yet; nothing for a member. */
+/** Returns instructions for adding a joining server, or nothing if it is already a member. */
 function waitingLines({ id, members }: Status, { join: [known] = [], ...own }: ServeOptions) {
   const address = addressOf(own);
   if (members.length > 0 || known === undefined || address === undefined) return [];
-  // As `start` and the manual have it.
+  // Assumes the port layout of `start` and the manual.
   const redis = addressText({ ...known, port: Math.max(1, known.port - raftPortOffset) });
   return [
-    'It waits to be added to the cluster. Type, with the Redis address of any member:',
+    'Waiting to be added to the cluster. Run this, with the Redis address of any member:',
     `  raftchart member add ${id}=${address} --connect ${redis}`,
   ];
 }
 
-/** A disk that does not answer would keep the process for ever; what it promised, others keep. */
+/** Forces an exit if a hung disk blocks shutdown. Committed data is safe on the other servers. */
 function endAfter(ms: number, supervisor: Supervisor): void {
   const end = (): never => {
-    const line = `did not end within ${ms} ms, since its disk does not answer: ended at once`;
+    const line = `did not stop within ${ms} ms because its disk hangs: exiting immediately`;
     supervisor.report({ type: 'notice', notice: { about: 'stopping', line } });
     process.exit(1);
   };
   setTimeout(end, ms).unref();
 }
 
-/** Reports changes: of role, term or leader at once, of indexes every so often. */
+/**
+ * Reports changes of role, term or leader immediately, and of indexes periodically. Returns a
+ * function that stops the timer.
+ */
 function watch(server: KvServer, supervisor: Supervisor): () => void {
   let last = '';
   const reportStatus = (): void => {

@@ -1,11 +1,11 @@
-/** Servers of one cluster as processes of `serve`, for tests of what is done to them. */
+/** A cluster of `raftchart serve` processes for end-to-end tests. */
 import { Redis } from 'ioredis';
 import { patienceMs } from '../../properties/support/eventually.js';
 import { type CommandRun, type Workplace } from '../commandRun.fixture.js';
 import { freePorts } from '../freePorts.js';
 import { ClusterPoller, fetchStatus } from './clusterPolling.js';
 
-/** One server: `run` is undefined until it is started. */
+/** `run` is undefined until the server is started. */
 export interface ServedServer {
   readonly id: string;
   readonly redisPort: number;
@@ -13,7 +13,7 @@ export interface ServedServer {
   run: CommandRun | undefined;
 }
 
-/** The shortest, ms: a busy machine keeps nobody waiting for so long, and so nobody is elected. */
+/** The minimum election timeout. It is long enough that a busy machine causes no elections. */
 const electionTimeoutMs = 1_500;
 
 export class ServedCluster {
@@ -43,12 +43,12 @@ export class ServedCluster {
     return this.servers.map(({ raftPort, id }) => `${id}=127.0.0.1:${raftPort}`).join(',');
   }
 
-  /** For `--connect`: all of them. */
+  /** All Redis addresses, for `--connect`. */
   get connect(): string {
     return this.servers.map(({ redisPort }) => `127.0.0.1:${redisPort}`).join(',');
   }
 
-  /** Founds and runs a server. */
+  /** Bootstraps and starts a server. */
   serve(server: ServedServer, ...words: readonly string[]): CommandRun {
     const { id, redisPort } = server;
     const own = [`--id=${id}`, `--data=${id}`, `--redis=127.0.0.1:${redisPort}`, '--bootstrap'];
@@ -57,14 +57,14 @@ export class ServedCluster {
     return server.run;
   }
 
-  /** The server that leads, once one does. */
+  /** Waits until a majority follows one leader, and returns it. */
   async leader(): Promise<ServedServer> {
     const statuses = () => Promise.all(this.servers.map(({ redisPort }) => fetchStatus(redisPort)));
     const { id } = await new ClusterPoller(statuses, patienceMs).leader();
     return this.servers.find((server) => server.id === id)!;
   }
 
-  /** A client that sends nothing twice, and does not connect again. */
+  /** Returns a client that neither resends nor reconnects. */
   client({ redisPort }: ServedServer): Redis {
     const options = { retryStrategy: null, autoResendUnfulfilledCommands: false };
     const client = new Redis(redisPort, { ...options, maxRetriesPerRequest: 0 });

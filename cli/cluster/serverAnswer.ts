@@ -1,24 +1,24 @@
-/** Asks servers what they say of themselves, and finds the one that leads. */
+/** Fetches the status reports of servers, and finds the leader among them. */
 import type { Address } from '../../actors/transport/address.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { addressText } from '../optionValues.js';
 import { Refusal } from '../refusal.js';
 import { answerMsMax, askRedis, assertNoError } from './askRedis.js';
 
-/** Which servers are asked. */
+/** The options of commands that query several servers. */
 export interface ServersOptions {
   readonly connect: readonly Address[];
   readonly password?: string;
 }
 
-/** What came of asking one server: its report, or why there is none. */
+/** One server's report, or the error that prevented it. */
 export interface ServerAnswer {
   readonly address: Address;
   readonly report: KvReport | undefined;
   readonly refusal: Refusal | undefined;
 }
 
-/** Asks all of them at a time. One that does not answer is no error, but an answer of its own. */
+/** Queries all servers concurrently. A server that fails yields a result with `error`. */
 export function answersOf(
   { connect, password }: ServersOptions,
   answerMs = answerMsMax,
@@ -36,7 +36,7 @@ export function answersOf(
   );
 }
 
-/** What one server says of itself. Rejects with a {@link Refusal}. */
+/** Fetches one server's report. Rejects with a {@link Refusal}. */
 export async function reportOf(
   address: Address,
   password: string | undefined,
@@ -47,16 +47,19 @@ export async function reportOf(
   if (!isStranger) assertNoError(address, reply!);
   const report = reply?.type === 'bytes' ? parsed(reply.bytes) : undefined;
   if (report !== undefined) return report;
-  throw new Refusal(`the server at ${addressText(address)} is none of raftchart`);
+  throw new Refusal(`the server at ${addressText(address)} is not a raftchart server`);
 }
 
-/** The answer of the leader of the highest term: one of an earlier term has not heard of it yet. */
+/**
+ * Returns the report of the leader with the highest term. A deposed leader may still claim the
+ * role.
+ */
 export function leaderAmong(answers: readonly ServerAnswer[]): KvReport | undefined {
   const leaders = answers.flatMap(({ report }) => (report?.role === 'leader' ? report : []));
   return leaders.sort((a, b) => b.term - a.term)[0];
 }
 
-/** The first reason why a server did not answer. */
+/** Returns the error of the first server that failed. */
 export function refusalAmong(answers: readonly ServerAnswer[]): Refusal | undefined {
   return answers.find(({ refusal }) => refusal !== undefined)?.refusal;
 }

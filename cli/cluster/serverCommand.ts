@@ -1,9 +1,9 @@
-/** A command about one server of a cluster. */
+/** Options shared by the commands that bootstrap or run one server. */
 import { type Command, Option } from 'commander';
 import type { ServerId } from '../../machines/entry.js';
 import { folderValue, groupValue, serverIdValue, serversValue } from '../optionValues.js';
 
-/** Adds it: which server this is, and where its data is. */
+/** Adds a subcommand with `--id`, `--data` and `--cluster`. */
 export function serverCommand(parent: Command, name: string, description: string): Command {
   return parent
     .command(name)
@@ -12,13 +12,13 @@ export function serverCommand(parent: Command, name: string, description: string
     .requiredOption('--data <folder>', "folder for this server's data", folderValue)
     .option(
       '--cluster <name>',
-      'name of the cluster; main/2 is the second group of servers of main',
+      'name of the cluster; main/2 is the second Raft group of main',
       groupValue,
       'main',
     );
 }
 
-/** Adds an option that names all servers, and must. */
+/** Adds the required option `--servers`. */
 export function namingServers(command: Command): Command {
   const text = 'all servers and their addresses: s1=host:port,s2=...';
   return command.requiredOption('--servers <list>', text, serversValue);
@@ -36,7 +36,7 @@ interface Named {
   readonly servers?: Readonly<Record<ServerId, string>>;
 }
 
-/** Ends the command with an error where servers are named, and this one is not. */
+/** Fails with a usage error if `--servers` is given but does not include this server. */
 export function assertNamed({ id, servers = {} }: Named, command: Command): void {
   const known = Object.keys(servers);
   if (known.length === 0 || known.includes(id)) return;

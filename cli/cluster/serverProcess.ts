@@ -1,4 +1,4 @@
-/** One server of `start`: a process of its own, which is told to stop and says how it is doing. */
+/** A server process of `start`, which reports its status and receives the stop command over IPC. */
 import process from 'node:process';
 import type { Status } from '../../actors/observing/status.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
@@ -7,54 +7,54 @@ import { compiledMainPath, ManagedProcess } from '../managedProcess.js';
 import { type ClusterPlan, loopback, type PlannedServer, raftAddresses } from './clusterPlan.js';
 import type { Order, Report, Statuses } from './report.js';
 
-/** A server that has not stopped so long after it was told to is killed, ms. */
+/** A server that has not exited this long after the stop command is killed. */
 export const stopMsMax = 5_000;
 
-/** So much of what a server last wrote to its stderr is kept, in characters. */
+/** Number of trailing stderr characters that are kept. */
 const stderrMax = 8_192;
-/** So long a server waits for its clients when it stops, ms: less than {@link stopMsMax}. */
+/** How long a stopping server waits for its clients. Less than {@link stopTimeoutMs}. */
 const drainMs = 2_000;
 
-/** What is the same for all servers. */
+/** Settings that all servers share. */
 export interface ServerSettings {
-  /** What Redis clients must give, if anything. */
+  /** The password for Redis clients, if any. */
   readonly password: string | undefined;
-  /** Whether these are treated as in Redis Cluster. */
+  /** Whether to behave like Redis Cluster towards Redis clients. */
   readonly redisCluster: boolean;
-  /** Bytes of memory for the data of each; 0: no limit. */
+  /** Memory limit for each server's data, in bytes; 0 means no limit. */
   readonly maxmemory: number;
 }
 
-/** Who is told of a server. */
+/** Receives the events of a server process. */
 export interface Watcher {
-  /** Its state or its status has changed. */
+  /** Called when the server's state or status changes. */
   changed(server: ServerProcess): void;
   notice(server: ServerProcess, notice: Notice): void;
 }
 
 /**
- * `up`: it takes Redis clients. `down`: it has ended by itself; `stopped`: because it was told to;
- * `removed`: because it belongs to the cluster no more.
+ * `up`: accepts Redis clients. `down`: exited unexpectedly. `stopped`: exited on request.
+ * `removed`: was removed from the cluster.
  */
 export type ServerState = 'starting' | 'up' | 'stopping' | 'stopped' | 'removed' | 'down';
 
-/** A server that was started, until it is down for good: there is no second life. */
+/** One run of a server. It is never restarted. */
 export class ServerProcess {
   readonly planned: PlannedServer;
   state: ServerState = 'starting';
-  /** What it said last of itself, */
+  /** The last reported status of the first group. */
   status: Status | undefined;
-  /** and of each of its groups. */
+  /** The last reported status of every group. */
   groups: Statuses = {};
-  /** Why it is down: the last line of its stderr, if there is one. */
+  /** Why the process exited: its last line of stderr, or else its signal or exit code. */
   reason = '';
-  /** The lines before that. */
+  /** The stderr lines before `exitReason`. */
   complaints: readonly string[] = [];
   readonly #process: ManagedProcess;
   readonly #ended: Promise<void>;
   readonly #watcher: Watcher;
 
-  /** Starts it. */
+  /** Spawns the process. */
   constructor(
     plan: ClusterPlan,
     planned: PlannedServer,
@@ -71,7 +71,7 @@ export class ServerProcess {
       env: {
         ...process.env,
         NODE_ENV: 'production',
-        // Not among the arguments, which every user of the machine can read.
+        // Passed in the environment, because all users of the machine can read arguments.
         ...(password === undefined ? {} : { RAFTCHART_PASSWORD: password }),
       },
     });
@@ -83,7 +83,7 @@ export class ServerProcess {
     return this.#process.pid;
   }
 
-  /** Answers when it is down: whether by itself, or because it had to be killed. */
+  /** Requests a stop, and resolves when the process has exited or had to be killed. */
   async stop(): Promise<'stopped' | 'killed'> {
     this.state = 'stopping';
     this.#watcher.changed(this);
@@ -113,7 +113,7 @@ export class ServerProcess {
     this.#watcher.changed(this);
   }
 
-  /** Whether nothing more comes of it. */
+  /** Whether the server has reached a final state. */
   get isOver(): boolean {
     return ['stopped', 'removed', 'down'].includes(this.state);
   }

@@ -1,4 +1,4 @@
-/** `raftchart snapshot`: has servers write down their state, and waits until they have. */
+/** `raftchart snapshot`: makes servers take a snapshot, and waits for each to finish. */
 import type { Address } from '../../actors/transport/address.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { addressText } from '../optionValues.js';
@@ -7,11 +7,13 @@ import { Refusal } from '../refusal.js';
 import { askRedis, assertNoError } from './askRedis.js';
 import { reportOf, type ServersOptions } from './serverAnswer.js';
 
-/** A large state takes its time; what is longer under way goes on, and is not waited for, ms. */
+/** Timeout for waiting. A snapshot that takes longer continues on the server. */
 const snapshotMsMax = 600_000;
 const pollMs = 20;
 
-/** One server after the other, so that most are always quick. Rejects with a {@link Refusal}. */
+/**
+ * Snapshots one server at a time, so that a majority stays fast. Rejects with a {@link Refusal}.
+ */
 export async function snapshot({ connect, password }: ServersOptions): Promise<void> {
   for (const address of connect) {
     const { groups } = await reportOf(address, password);
@@ -49,6 +51,7 @@ async function taken(
   if (after !== undefined) return after;
   const where = `${id} at ${addressText(address)}`;
   throw new Refusal(
-    `the snapshot of ${where} takes more than ${snapshotMsMax / 1000} s; it goes on`,
+    `the snapshot of ${where} takes more than ${snapshotMsMax / 1000} s; it continues in ` +
+      'the background',
   );
 }

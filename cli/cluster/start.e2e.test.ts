@@ -11,7 +11,7 @@ import { askRedis } from './askRedis.js';
 import { clusterPlan } from './clusterPlan.js';
 import { foundCluster } from './foundCluster.js';
 
-/** What `start` needs for three servers, above its first port. */
+/** The ports that `start` needs for three servers, as offsets from `--port`. */
 const neededPorts = [0, 1, 2].flatMap((i) => [i, i + raftPortOffset]);
 
 let place: Workplace;
@@ -28,7 +28,7 @@ afterEach(async () => {
   await place.remove();
 });
 
-/** It says again what was not answered because of an election; here that does no harm. */
+/** Returns a client that resends after an election, which is harmless in these tests. */
 function client(server: number): Redis {
   const redis = new Redis(port + server - 1);
   redis.on('error', () => {});
@@ -38,11 +38,11 @@ function client(server: number): Redis {
 
 const start = (...words: string[]) => place.run('start', '--port', String(port), ...words);
 
-/** Who has led last, as far as it was told: a busy machine holds elections of its own accord. */
+/** Returns the last leader printed. A busy machine may cause extra elections. */
 const leaderOf = ({ stdout }: CommandRun): string =>
   [...stdout.matchAll(/(s\d) leads in term \d+/gu)].at(-1)?.[1] ?? '';
 
-/** Waits until all are up; answers the leader, and the process of each server. */
+/** Waits until all servers are up, and returns the leader and the process ids. */
 async function up(run: CommandRun) {
   const [, list = ''] = await run.printed(/all servers are up: (.*); s\d leads in term \d+/u);
   const leader = leaderOf(run);
@@ -56,7 +56,7 @@ async function up(run: CommandRun) {
 function isRunning(pid: number): boolean {
   try {
     process.kill(pid, 0);
-    // One that has ended, and that nobody has asked for its exit code yet, has no command line.
+    // A zombie process has an empty command line.
     return process.platform !== 'linux' || readFileSync(`/proc/${pid}/cmdline`, 'utf8') !== '';
   } catch {
     return false;
@@ -64,7 +64,7 @@ function isRunning(pid: number): boolean {
 }
 
 describe('raftchart start', () => {
-  it('founds a cluster, serves every port, stops on Ctrl-C, and finds the data again', async () => {
+  it('bootstraps a cluster, serves every port, stops on Ctrl-C, and keeps the data', async () => {
     const first = start();
     const { pids } = await up(first);
     expect(pids.size).toBe(3);
@@ -74,7 +74,7 @@ describe('raftchart start', () => {
     expect(await client(3).get('greeting')).toBe('hello');
 
     first.signalGroup('SIGINT');
-    // npm passes on what its own children have got from the terminal already.
+    // npm forwards a signal that its children already received from the terminal.
     first.signal('SIGINT');
     expect(await first.ended).toBe(0);
     expect(first.stderr).toBe('');
@@ -91,25 +91,25 @@ describe('raftchart start', () => {
     expect(await second.ended).toBe(0);
   });
 
-  it('names commands to try once any server takes them, be there a leader or not', async () => {
+  it('suggests commands as soon as every server accepts them, even without a leader', async () => {
     await start().printed(new RegExp(`redis-cli -p ${port} SET greeting hello`, 'u'));
     const set = [['SET', 'greeting', 'hello']];
     const answers = [0, 1, 2].map((i) =>
       askRedis({ host: '127.0.0.1', port: port + i }, set, undefined, patienceMs),
     );
     for (const [answer] of await Promise.all(answers)) {
-      // On a busy machine the first election may take longer than a command waits for it.
+      // On a busy machine, the first election may outlast a command's timeout.
       expect(answer).toMatchObject({ text: expect.stringMatching(/^(OK$|CLUSTERDOWN )/u) });
     }
   });
 
-  it('goes on with two servers when the leader is killed, and says who leads then', async () => {
+  it('continues with two servers if the leader is killed, and prints the new leader', async () => {
     const run = start();
     const { leader, pids } = await up(run);
     const other = leader === 's1' ? 2 : 1;
     await client(other).set('key', 'before');
     process.kill(pids.get(leader)!, 'SIGKILL');
-    await run.printed(new RegExp(`${leader} is down: ended by SIGKILL; the others go on`, 'u'));
+    await run.printed(new RegExp(`${leader} is down: ended by SIGKILL; the others continue`, 'u'));
     await eventually(() => expect(leaderOf(run)).not.toBe(leader));
     expect(await client(other).get('key')).toBe('before');
     await client(other).set('key', 'after');
@@ -120,7 +120,7 @@ describe('raftchart start', () => {
     expect(await client(Number(leader.slice(1))).get('key')).toBe('after');
   });
 
-  it('may be interrupted while it founds, and founds again', async () => {
+  it('recovers from an interrupted bootstrap', async () => {
     const first = start();
     await eventually(() => expect(existsSync(path.join(place.folder, 'data', 's1'))).toBe(true));
     first.signalGroup('SIGINT');
@@ -128,7 +128,7 @@ describe('raftchart start', () => {
     await up(start());
   });
 
-  it('kills a server that does not stop in time, and says so', async () => {
+  it('kills a server that does not stop in time, and reports it', async () => {
     const run = start();
     const { leader, pids } = await up(run);
     const stuck = leader === 's3' ? 's2' : 's3';
@@ -147,7 +147,7 @@ describe('raftchart start', () => {
     await eventually(() => expect([...pids.values()].filter(isRunning)).toEqual([]));
   });
 
-  it('takes the password for all of its servers, and shows it to nobody', async () => {
+  it('passes the password to all servers, and never prints it', async () => {
     const run = start('--password', 'secret');
     await up(run);
     await expect(client(1).get('key')).rejects.toThrow('NOAUTH');
@@ -158,7 +158,7 @@ describe('raftchart start', () => {
   });
 });
 
-describe('raftchart start refuses in one line, and leaves nothing running, when', () => {
+describe('raftchart start fails in one line, and leaves nothing running, when', () => {
   async function refused(run: CommandRun): Promise<string> {
     expect(await run.ended).toBe(1);
     expect(run.stderr.trimEnd().split('\n')).toHaveLength(1);
@@ -181,17 +181,17 @@ describe('raftchart start refuses in one line, and leaves nothing running, when'
     } finally {
       taken.close();
     }
-    expect(existsSync(path.join(place.folder, 'data')), 'nothing was founded').toBe(false);
+    expect(existsSync(path.join(place.folder, 'data')), 'nothing was bootstrapped').toBe(false);
   });
 
-  it('a file stands in the place of the folder', async () => {
+  it('the data path is a file', async () => {
     writeFileSync(path.join(place.folder, 'data'), 'a file');
     const line = await refused(start());
     expect(line).toContain('data/s1');
     expect(line).toContain('choose another folder with --data');
   });
 
-  it('a file stands in the place of one server, and then founds all when it is gone', async () => {
+  it('the path of one server is a file, and bootstraps all once the file is removed', async () => {
     mkdirSync(path.join(place.folder, 'data'));
     writeFileSync(path.join(place.folder, 'data', 's3'), 'a file');
     expect(await refused(start())).toContain('data/s3');
@@ -199,7 +199,7 @@ describe('raftchart start refuses in one line, and leaves nothing running, when'
     await up(start());
   });
 
-  it('the data are of another cluster', async () => {
+  it('the data belongs to another cluster', async () => {
     await found();
     const line = await refused(start('--cluster', 'other'));
     expect(line).toContain('data/s1 belongs to server s1 of cluster main');
@@ -210,24 +210,26 @@ describe('raftchart start refuses in one line, and leaves nothing running, when'
     const folders = ['s2', 's3'].map((id) => path.join(place.folder, 'data', id));
     for (const folder of folders) rmSync(folder, { recursive: true });
     const line = await refused(start());
-    expect(line).toContain('data/s2 and data/s3 are empty, and the other servers are no majority');
+    expect(line).toContain(
+      'data/s2 and data/s3 are empty, and the other servers are not a majority',
+    );
     expect(line).toContain('raftchart recover --data data/s1');
-    expect(folders.filter(existsSync), 'it was not founded').toEqual([]);
+    expect(folders.filter(existsSync), 'the folders were not bootstrapped').toEqual([]);
   });
 
-  it('the cluster has more servers than are to be started', async () => {
+  it('the cluster has more servers than requested', async () => {
     await found();
     expect(await refused(start('--servers', '1'))).toContain('data also has a server s2');
   });
 
-  it.runIf(process.platform === 'linux')('its folders are in use by another one', async () => {
+  it.runIf(process.platform === 'linux')('another process uses its folders', async () => {
     await up(start());
     const elsewhere = await freeBasePort(neededPorts);
     const line = await refused(place.run('start', '--port', String(elsewhere)));
     expect(line).toContain('a server is running on data/s');
   });
 
-  it('a server does not start, and says why', async () => {
+  it('a server does not start, and gives the reason', async () => {
     await found();
     writeFileSync(path.join(place.folder, 'data', 's2', 'wal-0000000001.log'), 'rotten');
     const line = await refused(start());

@@ -1,8 +1,8 @@
 /**
- * `raftchart start`: a whole cluster on this machine, each server a process of its own.
+ * `raftchart start`: runs a whole cluster on this machine, with one process per server.
  *
- * A server that goes down later is not started again: what is seen here is what Raft does about it.
- * The next `start` brings it back.
+ * A server that goes down is deliberately not restarted, so that the user sees how Raft handles the
+ * failure. The next `start` brings it back.
  */
 import process from 'node:process';
 import { dataBytesMax } from '../../services/kv/nodeDataBytesMax.js';
@@ -24,33 +24,33 @@ import { foundCluster } from './foundCluster.js';
 import { foundGroups, groupCount, groupsIn } from './groups/foundGroups.js';
 import { ServerProcess, type ServerSettings, stopMsMax } from './serverProcess.js';
 
-/** Which cluster is started. */
 export interface StartOptions extends PlanOptions {
-  /** What Redis clients must give, if anything. */
+  /** The password for Redis clients, if any. */
   readonly password?: string;
-  /** Whether Redis clients are treated as in Redis Cluster. */
+  /** Whether to behave like Redis Cluster towards Redis clients. */
   readonly redisCluster?: boolean;
-  /** Bytes of memory for the data of each server; 0: no limit. */
+  /** Memory limit for each server's data, in bytes; 0 means no limit. */
   readonly maxmemory?: number;
-  /** Among so many groups the keys are divided; without it, as the data has them. */
+  /** Number of Raft groups. Default: the number in the existing data. */
   readonly groups?: number;
 }
 
 /**
- * What a server says of another is shown unless that one turns out to be down, so long after, ms.
+ * Notices are delayed by this time, and dropped if the server that they concern turns out to be
+ * down.
  */
 const noticeDelayMs = 1_000;
 
 /**
- * Runs the cluster until a signal stops it. Rejects with a Refusal where it cannot start, or when
- * no server is left; then no process stays behind.
+ * Runs the cluster until a signal stops it. Rejects with a Refusal if it cannot start or all
+ * servers are down, and leaves no process behind.
  */
 export async function startCluster(options: StartOptions): Promise<void> {
   const changed = await changedPlan(options);
   const whole = changed ?? clusterPlan(options);
   let cluster: LocalCluster | undefined;
   let isStopped = false;
-  // From the beginning, or Ctrl-C could leave a cluster that is founded in part.
+  // Registered first, or Ctrl-C could leave the cluster partly bootstrapped.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => {
       isStopped = true;
@@ -78,34 +78,34 @@ export async function startCluster(options: StartOptions): Promise<void> {
   await cluster.ended;
 }
 
-/** A group is founded for all servers, or it would have fewer than the others for good. */
+/** New groups need every server to be present, or they would permanently have fewer members. */
 function assertWhole({ absent = {} }: ClusterPlan, newGroups: number): void {
   const [lost] = Object.keys(absent);
   if (newGroups === 0 || lost === undefined) return;
-  throw new Refusal(`${lost} has no data here: replace it before there are more groups`);
+  throw new Refusal(`${lost} has no data here: replace it before adding groups`);
 }
 
-/** A disk that does not answer must not keep anybody from leaving. */
+/** Exits if a hung disk blocks the bootstrap after a signal. */
 function giveUp(): void {
-  console.error('raftchart: the disk did not answer in time; founding was left unfinished');
+  console.error('raftchart: the disk did not respond in time; the bootstrap is incomplete');
   process.exit(1);
 }
 
-/** What to try first. Whoever does at once is answered as soon as there is a leader. */
+/** Returns commands to try. Servers queue them until there is a leader. */
 function firstSteps({ servers, groups = 1 }: ClusterPlan): string[] {
   const first = servers[0]!.redisPort;
   const other = servers.at(-1)!.redisPort;
   return [
     '',
     `  redis-cli -p ${first} SET greeting hello`,
-    `  redis-cli -p ${other} GET greeting          any server takes any command`,
+    `  redis-cli -p ${other} GET greeting          any server accepts any command`,
     ...(groups > 1 ? [`  raftchart shards status --connect ${loopback}:${first}`] : []),
     '  Ctrl-C stops all servers',
   ];
 }
 
 class LocalCluster {
-  /** Answers when all servers have stopped as they were told to. */
+  /** Resolves when all servers have stopped on request. */
   readonly ended: Promise<void>;
   readonly #plan: ClusterPlan;
   readonly #display: Display;
@@ -131,7 +131,7 @@ class LocalCluster {
     this.#show();
   }
 
-  /** Stops the followers, then the leader: whoever else goes first would make the others elect. */
+  /** Stops the followers before the leader, which avoids a needless election. */
   stop(): Promise<void> {
     this.#stopping ??= this.#stopAll();
     return this.#stopping;
@@ -175,12 +175,12 @@ class LocalCluster {
       this.#failure = new Refusal(`server ${id}, the last one, is down: ${reason}`);
       void this.stop();
     } else {
-      this.#display.say(`${id} is down: ${reason}; the others go on`);
+      this.#display.say(`${id} is down: ${reason}; the others continue`);
     }
   }
 
   #notice({ planned: { id } }: ServerProcess, { about, line }: Notice): void {
-    // What it says of itself is news also while it starts.
+    // A notice about the server itself is shown even while it starts.
     const other = this.#servers.find(({ planned }) => planned.id === about && about !== id);
     const isNews = (): boolean =>
       this.#stopping === undefined && (other === undefined || other.state === 'up');

@@ -1,4 +1,6 @@
-/** `raftchart status`: what servers say of themselves, once or again and again. */
+/**
+ * `raftchart status`: prints the status of each server as a table or as JSON, once or repeatedly.
+ */
 import process from 'node:process';
 import { repeatUntilAborted } from '../polling.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
@@ -6,20 +8,19 @@ import { StopSignals } from '../terminal/stopSignals.js';
 import { answersOf, refusalAmong, type ServerAnswer, type ServersOptions } from './serverAnswer.js';
 import { statusDocument, statusTable } from './statusTable.js';
 
-/** Which servers are asked, and how it is shown. */
 export interface StatusOptions extends ServersOptions {
-  /** One JSON document instead of a table. */
+  /** Prints one JSON document instead of a table. */
   readonly json?: boolean;
-  /** Every second, until a signal comes or nobody reads it any more. */
+  /** Repeats every second, until a signal arrives or stdout is closed. */
   readonly watch?: boolean;
 }
 
-/** So often `--watch` asks, ms; a server that takes longer to answer is shown as down. */
+/** Poll interval of `--watch`. A server that takes longer to respond is shown as down. */
 const watchMs = 1_000;
 
 /**
- * Prints a line for each server. Rejects with a Refusal if one does not answer, unless it watches:
- * then it ends well, with a signal, or when whoever has read its output is gone.
+ * Prints a line per server. Rejects with a Refusal if a server does not respond, except with
+ * `--watch`.
  */
 export async function status(options: StatusOptions): Promise<void> {
   if (options.watch === true) return watch(options);
@@ -42,7 +43,7 @@ async function watch(options: StatusOptions): Promise<void> {
       const answers = await answersOf(options, watchMs);
       const lines = linesOf(options, answers);
       if (place !== undefined) return place.draw(lines.map((line) => line.slice(0, place.width)));
-      // Whoever reads lines wants the header once.
+      // Without a terminal, the header is printed only once.
       const isHeaded = round > 0 && options.json !== true;
       for (const line of lines.slice(isHeaded ? 1 : 0)) console.log(line);
     },

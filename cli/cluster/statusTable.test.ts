@@ -57,7 +57,7 @@ const down: ServerAnswer = {
 };
 
 describe('the table of servers', () => {
-  it('shows the lag of each follower as its leader knows it, and who is down', () => {
+  it('shows the lag of each follower as reported by the leader, and servers that are down', () => {
     const lines = statusTable([follower, leader, down]).map((line) => line.split(/ {2,}/u));
     const [header, ...rows] = lines.map(([address, ...cells]) => [address, cells.join(' ')]);
     const known = 'SERVER ROLE TERM LEADER COMMITTED APPLIED SNAPSHOT LAG LAG MS DISK KEYS MEMORY';
@@ -69,15 +69,15 @@ describe('the table of servers', () => {
     ]);
   });
 
-  it('believes the leader of the highest term', () => {
+  it('prefers the leader with the highest term', () => {
     const old = answer(4, { id: 's4', role: 'leader', term: 6 });
     expect(leaderAmong([old, leader, down])?.id).toBe('s2');
     expect(leaderAmong([follower, down])).toBeUndefined();
   });
 });
 
-describe('the document about servers', () => {
-  it('always has every name', () => {
+describe('the JSON status', () => {
+  it('always has every field', () => {
     expect(statusDocument([leader, down])).toEqual({
       leaderId: 's2',
       term: 7,

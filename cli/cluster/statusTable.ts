@@ -6,7 +6,10 @@ import { leaderAmong, type ServerAnswer } from './serverAnswer.js';
 
 type Cell = string | number | null | undefined;
 
-/** A column, and what stands in it for a server, of which its leader says more. */
+/**
+ * A column, and how to compute its cell from a server's report and the leader's view of that
+ * server.
+ */
 interface Shown extends Column {
   of(report: KvReport, follower: KvReport['followers'][string] | undefined): Cell;
 }
@@ -26,9 +29,7 @@ const shown: readonly Shown[] = [
   { title: 'MEMORY', align: 'right', of: memoryPart },
 ];
 
-/**
- * A header, and a line for each server, or for each of its groups. What is not known is a dash.
- */
+/** Returns a header and a line per server and group. Unknown values are dashes. */
 export function statusTable(answers: readonly ServerAnswer[]): string[] {
   const names = new Set(answers.flatMap(({ report }) => Object.keys(report?.groups ?? {})));
   const address: Column = { title: 'REDIS CLIENTS', align: 'left' };
@@ -40,7 +41,7 @@ export function statusTable(answers: readonly ServerAnswer[]): string[] {
   return textTable([{ title: 'GROUP', align: 'left' }, address, ...shown], rows);
 }
 
-/** Of one group. */
+/** Returns the rows of one group. */
 function rowsOf(answers: readonly ServerAnswer[]): readonly string[][] {
   const leader = leaderAmong(answers);
   return answers.map(({ address, report }) => {
@@ -52,10 +53,7 @@ function rowsOf(answers: readonly ServerAnswer[]): readonly string[][] {
   });
 }
 
-/**
- * The same for programs, with all that is known. Every name is always there; what has no value is
- * null.
- */
+/** Returns the JSON form of the status. Every field is present, and null if it has no value. */
 export function statusDocument(answers: readonly ServerAnswer[]): object {
   const leader = leaderAmong(answers);
   return {
@@ -69,7 +67,7 @@ export function statusDocument(answers: readonly ServerAnswer[]): object {
   };
 }
 
-/** What the data takes of what it may; earlier releases do not say. */
+/** Formats the data size as a percentage of its limit. Earlier releases report neither. */
 function memoryPart({ dataBytes, dataBytesMax }: Partial<KvReport>): string | undefined {
   if (dataBytes === undefined || !dataBytesMax) return undefined;
   return `${Math.round((100 * dataBytes) / dataBytesMax)}%`;

@@ -16,7 +16,7 @@ afterEach(async () => {
   await place.remove();
 });
 
-/** Appends tags to one key at one server, one after the other, until it is over. */
+/** Appends tags to one key through one server, sequentially, until it is stopped. */
 class Writer {
   readonly acknowledged: string[] = [];
   readonly ended: Promise<void>;
@@ -33,7 +33,7 @@ class Writer {
       try {
         await client.append('tags', tag);
       } catch {
-        // What is unknown is not sent again: the next tag goes over another connection.
+        // A tag with unknown outcome is not resent; the next tag uses a new connection.
         client = cluster.client(server);
         continue;
       }
@@ -43,7 +43,7 @@ class Writer {
 }
 
 describe('a server that gets SIGTERM', () => {
-  it('hands over first, loses nothing that was acknowledged, and ends with 0', async () => {
+  it('transfers leadership first, loses no acknowledged write, and exits with 0', async () => {
     cluster = await ServedCluster.of(place, 3);
     for (const server of cluster.servers) {
       cluster.serve(server, '--drain-ms=60000');
@@ -60,7 +60,7 @@ describe('a server that gets SIGTERM', () => {
     );
 
     leader.run!.signal('SIGTERM');
-    // npm passes on what its children have got from the terminal already.
+    // npm forwards a signal that its children already received from the terminal.
     leader.run!.signal('SIGINT');
     expect(await leader.run!.ended).toBe(0);
     atLeader.isOver = true;
@@ -81,7 +81,7 @@ describe('a server that gets SIGTERM', () => {
     expect(leader.run!.stderr).toContain('hands leadership over to');
   });
 
-  it('ends in time though it is the only one left, and somebody waits for an answer', async () => {
+  it('exits in time without a majority, even while a client waits for a reply', async () => {
     cluster = await ServedCluster.of(place, 2);
     const [first, second] = cluster.servers;
     for (const server of cluster.servers) cluster.serve(server, '--drain-ms=500');
@@ -100,10 +100,10 @@ describe('a server that gets SIGTERM', () => {
     expect(await answer).toBe('not known to be done');
   });
 
-  it('ends at once when it gets another one later, and says what that means', async () => {
+  it('exits immediately on a later second signal, and warns about requests in flight', async () => {
     cluster = await ServedCluster.of(place, 2);
     const [server] = cluster.servers;
-    // Alone it has no leader: what is asked of it waits.
+    // A lone server has no leader, so the request stays pending.
     const run = cluster.serve(server!, '--drain-ms=60000');
     await run.printed(/up; Ctrl-C stops it/u);
     const socket = connect(server!.redisPort, '127.0.0.1');
@@ -122,6 +122,6 @@ describe('a server that gets SIGTERM', () => {
     });
     socket.destroy();
     expect(await ended).toBe(1);
-    expect(run.stderr).toContain('ended at once');
+    expect(run.stderr).toContain('exiting immediately');
   });
 });

@@ -1,6 +1,6 @@
 /**
- * Whom a server of `serve` obeys and reports to: the person at the terminal, or the process of
- * `start`.
+ * The supervisor of a `serve` process, which receives its reports and stops it: either the terminal
+ * or the parent `start` process.
  */
 import process from 'node:process';
 import type { Status } from '../../actors/observing/status.js';
@@ -8,27 +8,27 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 import type { Order, Report, Statuses } from './report.js';
 
-/** Whether a server that leads hands leadership over before it stops. */
+/** Whether a leader transfers leadership before it stops. */
 export type StopMode = 'handOver' | 'now';
 
-/** Hears how a server is doing, and says when it is to stop. */
+/** Receives a server's reports, and requests its shutdown. */
 export interface Supervisor {
   report(report: Report): void;
-  /** Calls `stop`, once or oftener, when the server is to stop. */
+  /** Calls `stop` when the server should stop, possibly more than once. */
   whenToStop(stop: (mode: StopMode) => void): void;
-  /** The server has stopped. */
+  /** Called after the server has stopped. */
   close(): void;
 }
 
 /**
- * npm passes on to its children a signal that they have got from the terminal already: what comes
- * within so long of the first signal is the same, ms.
+ * npm forwards a signal that its children already received from the terminal. Signals within this
+ * time of the first count as duplicates.
  */
 const sameSignalMs = 300;
 
 /**
- * The person at the terminal, or the system's own supervisor: sees lines, stops the server with
- * Ctrl-C or SIGTERM, and ends the process at once with another one. `name` begins each line.
+ * Returns a supervisor that prints reports, prefixed with `name`. The first signal stops the server
+ * gracefully, and a second one exits immediately.
  */
 export function terminal(name: string, id: ServerId): Supervisor {
   const last = new Map<string, string>();
@@ -56,7 +56,7 @@ export function terminal(name: string, id: ServerId): Supervisor {
       const heard = (): void => {
         firstMs ??= performance.now();
         if (performance.now() - firstMs < sameSignalMs) return stop('handOver');
-        console.error(`${name}: ended at once; what was asked and not answered may still happen`);
+        console.error(`${name}: exiting immediately; requests in flight may still take effect`);
         process.exit(1);
       };
       for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, heard);
@@ -66,8 +66,8 @@ export function terminal(name: string, id: ServerId): Supervisor {
 }
 
 /**
- * The process of `start`, by the channel to it. When that process is gone, nobody is left to stop
- * this one.
+ * Returns a supervisor that talks to `start` over IPC. The server stops if the parent process
+ * exits.
  */
 export function parentProcess(): Supervisor {
   const report = (what: Report): void => {
@@ -79,8 +79,7 @@ export function parentProcess(): Supervisor {
   return {
     report,
     whenToStop(stop) {
-      // The terminal sends its signals to all processes of its group; the parent decides about the
-      // order.
+      // The terminal signals the whole process group, but the parent decides the shutdown order.
       for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
       process.on('SIGTERM', () => stop('handOver'));
       process.on('message', (order: Order) => {

@@ -29,7 +29,7 @@ function write(name: string, text: string): void {
   writeFileSync(path.join(place.folder, name), text);
 }
 
-/** Writes the files of a server, and answers the options that name them. */
+/** Writes a server's certificate and key, and returns the TLS options for them. */
 function certified(id: string, name = id): string[] {
   const { cert, key } = servers.issue({ uris: [`raftchart://main/${name}`] });
   write(`${id}.pem`, cert);
@@ -44,7 +44,7 @@ async function refused(run: ReturnType<ServedCluster['serve']>): Promise<string>
 }
 
 describe('raftchart serve with TLS', () => {
-  it('elects, and serves native clients that know the token', async () => {
+  it('elects a leader, and serves native clients that have the token', async () => {
     write('token', 'open sesame\n');
     for (const server of cluster.servers) {
       cluster.serve(server, ...certified(server.id), '--client-token-file=token');
@@ -69,7 +69,7 @@ describe('raftchart serve with TLS', () => {
     }
   });
 
-  it('refuses to start with what cannot work, in one line', async () => {
+  it('rejects an unusable configuration in one line', async () => {
     const [s1, s2] = cluster.servers;
     const wrong = cluster.serve(s1!, ...certified('s1', 's2'));
     expect(await refused(wrong)).toContain('the certificate of this server is not for');
@@ -81,7 +81,7 @@ describe('raftchart serve with TLS', () => {
 });
 
 describe('raftchart serve without TLS', () => {
-  it('refuses to be heard beyond this machine unless it is told to', async () => {
+  it('does not listen beyond loopback without explicit permission', async () => {
     const [server] = cluster.servers;
     const run = cluster.serve(server!, `--listen=0.0.0.0:${server!.raftPort}`);
     expect(await refused(run)).toContain('tls');

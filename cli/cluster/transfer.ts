@@ -1,4 +1,4 @@
-/** `raftchart transfer`: asks the leader to hand over, and waits until another server leads. */
+/** `raftchart transfer`: requests a leadership transfer, and waits until another server leads. */
 import type { ServerId } from '../../machines/entry.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { poll } from '../polling.js';
@@ -12,21 +12,19 @@ import {
   type ServersOptions,
 } from './serverAnswer.js';
 
-/** Which servers are asked, and who is to lead. */
 export interface TransferOptions extends ServersOptions {
-  /** Without it: the one whose log is furthest. */
+  /** The new leader. Default: the server with the longest log. */
   readonly to?: ServerId;
-  /** Without it: the first group of these servers. */
+  /** Default: the first group of these servers. */
   readonly group?: string;
 }
 
-/** It takes a round trip or two; the leader itself gives it up after an election timeout. */
+/** A transfer takes a round trip or two, and the leader aborts it after an election timeout. */
 const transferMsMax = 10_000;
 const pollMs = 10;
-/** A server that is slower says nothing of use here, ms. */
 const answerMs = 2_000;
 
-/** Prints who leads then, and after how long. Rejects with a {@link Refusal}. */
+/** Prints the new leader and the time taken. Rejects with a {@link Refusal}. */
 export async function transfer(options: TransferOptions): Promise<void> {
   const { to, password, group } = options;
   const answers = await answersIn(options);
@@ -34,7 +32,7 @@ export async function transfer(options: TransferOptions): Promise<void> {
   if (leader === undefined) throw noLeader(answers);
   if (leader.id === to) return console.log(`${to} leads already, in term ${leader.term}`);
   const { address } = answers.find(({ report }) => report === leader)!;
-  // An empty name is that of the best server.
+  // An empty id lets the leader choose its successor.
   const words = group === undefined ? [to ?? []].flat() : [to ?? '', group];
   const order = ['RAFTCHART', 'TRANSFER', ...words];
   const startedMs = performance.now();
@@ -42,12 +40,13 @@ export async function transfer(options: TransferOptions): Promise<void> {
   assertNoError(address, reply!);
   const next = await successorOf(leader, options);
   const tookMs = Math.round(performance.now() - startedMs);
-  const line = `${next.id} leads in term ${next.term}, after ${tookMs} ms; before it ${leader.id}`;
+  const timing = `after ${tookMs} ms; previous leader: ${leader.id}`;
+  const line = `${next.id} leads in term ${next.term}, ${timing}`;
   if (to !== undefined && next.id !== to) throw new Refusal(`${line}; ${to} did not take over`);
   console.log(line);
 }
 
-/** What the servers say of themselves in the group that it is about. */
+/** Fetches each server's report for the selected group. */
 async function answersIn(options: TransferOptions): Promise<readonly ServerAnswer[]> {
   const answers = await answersOf(options, answerMs);
   const { group } = options;
@@ -62,22 +61,22 @@ async function successorOf(leader: KvReport, options: TransferOptions): Promise<
     if (now !== undefined && now.term > leader.term) return now;
     const isGivenUp = now !== undefined && now.id === leader.id && now.transferTo === null;
     if (!isGivenUp) return undefined;
-    const remedy = 'see with "raftchart status" how far behind the others are, then try again';
+    const remedy = 'check the lag of the followers with "raftchart status", then try again';
     throw new Refusal(
-      `${leader.id} leads on in term ${leader.term}: no other took over; ${remedy}`,
+      `${leader.id} still leads in term ${leader.term}: no other server took over; ${remedy}`,
     );
   });
   if (next !== undefined) return next;
-  const remedy = 'name all servers with --connect, and look with "raftchart status"';
-  throw new Refusal(`nobody was seen to lead within ${transferMsMax / 1000} s; ${remedy}`);
+  const remedy = 'name all servers with --connect, and check with "raftchart status"';
+  throw new Refusal(`no new leader was found within ${transferMsMax / 1000} s; ${remedy}`);
 }
 
 function noLeader(answers: readonly ServerAnswer[]): Refusal {
   const known = answers.find(({ report }) => (report?.leaderId ?? null) !== null)?.report;
   if (known !== undefined) {
-    return new Refusal(`${known.leaderId} leads, and did not answer; name it with --connect too`);
+    return new Refusal(`${known.leaderId} leads but did not respond; add its address to --connect`);
   }
   const isAnyUp = answers.some(({ report }) => report !== undefined);
-  if (isAnyUp) return new Refusal('no server leads just now: a majority of them must be up');
+  if (isAnyUp) return new Refusal('there is no leader: a majority of the servers must be up');
   return refusalAmong(answers)!;
 }

@@ -5,6 +5,6 @@ it.each([
   [0, '0 runs'],
   [1, '1 run'],
   [1_200, '1,200 runs'],
-])('%d runs are %s', (count, text) => {
+])('formats %d as %s', (count, text) => {
   expect(countText(count, 'run')).toBe(text);
 });

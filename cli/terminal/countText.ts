@@ -1,6 +1,6 @@
-/** Numbers of things, as a sentence has them. */
+/** Formats a count with its noun. */
 
-/** `1 run`, `1,200 runs`: `what` is one of them, and takes an s. */
+/** Returns `1 run` or `1,200 runs`. `noun` is singular, and must form its plural with s. */
 export function countText(count: number, what: string): string {
   return `${count.toLocaleString('en-US')} ${what}${count === 1 ? '' : 's'}`;
 }

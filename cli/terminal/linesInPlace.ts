@@ -1,10 +1,10 @@
-/** Lines on a terminal that are drawn anew in their place. */
+/** Terminal lines that are redrawn in place. */
 
-/** What they need of `process.stdout`. */
+/** The subset of `process.stdout` that is needed. */
 export interface Output {
   readonly isTTY?: boolean;
   readonly columns?: number;
-  /** Whether colors are possible, and wanted. */
+  /** Whether colors are supported and enabled. */
   hasColors?(): boolean;
   write(text: string): unknown;
 }
@@ -20,27 +20,27 @@ export class LinesInPlace {
   }
 
   /**
-   * How wide a line may be. One in the last column would wrap on some terminals, and what is drawn
-   * would be taller than it knows.
+   * The maximum line length. Some terminals wrap a line that reaches the last column, which would
+   * break the redraw.
    */
   get width(): number {
     return (this.#output.columns ?? columnsDefault) - 1;
   }
 
-  /** Draws lines over those before; nothing, if they are the same. */
+  /** Replaces the previously drawn lines. Writes nothing if they are unchanged. */
   draw(lines: readonly string[]): void {
     if (lines.join('\n') === this.#drawn.join('\n')) return;
     this.#output.write(`${this.#erased()}${lines.join('\n')}\n`);
     this.#drawn = lines;
   }
 
-  /** A line that stays, above whatever is drawn next. */
+  /** Prints a permanent line above the lines that are drawn next. */
   say(line: string): void {
     this.#output.write(`${this.#erased()}${line}\n`);
     this.#drawn = [];
   }
 
-  /** Goes to where they begin, and clears from there on. */
+  /** Returns the escape sequence that erases the drawn lines. */
   #erased(): string {
     const height = this.#drawn.length;
     return height === 0 ? '\r' : `\r\u001B[${height}A\u001B[J`;

@@ -1,8 +1,10 @@
-/** How something goes that takes its time: in place on a terminal, else a line for each stage. */
+/**
+ * Prints the progress of a long operation: in place on a terminal, and otherwise a line per stage.
+ */
 import process from 'node:process';
 import { LinesInPlace } from './linesInPlace.js';
 
-/** Elsewhere than on a terminal, lines that differ in their numbers alone are said once. */
+/** Without a terminal, consecutive lines that differ only in their numbers are printed once. */
 export function progressLines(): (text: string) => void {
   const { stdout } = process;
   const place = stdout.isTTY ? new LinesInPlace(stdout) : undefined;

@@ -1,7 +1,6 @@
-/** Lines in place that are drawn again when something has changed, but not at every change. */
+/** Terminal lines that are redrawn in place after changes, at a limited rate. */
 import { LinesInPlace, type Output } from './linesInPlace.js';
 
-/** At most so often, ms. */
 const redrawMs = 250;
 
 export class Redrawn {
@@ -9,13 +8,13 @@ export class Redrawn {
   readonly #linesFor: (width: number) => readonly string[];
   #timer: NodeJS.Timeout | undefined;
 
-  /** `linesFor` answers what is to be shown in so many columns; of no lines none are drawn. */
+  /** `render` returns the lines for a given width. If it returns none, nothing is drawn. */
   constructor(output: Output, linesFor: (width: number) => readonly string[]) {
     this.#place = new LinesInPlace(output);
     this.#linesFor = linesFor;
   }
 
-  /** Soon the lines are drawn as they are then. */
+  /** Schedules a redraw. */
   changed(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
@@ -23,13 +22,13 @@ export class Redrawn {
     }, redrawMs);
   }
 
-  /** Says a line above those in place. */
+  /** Prints a permanent line above the redrawn ones. */
   say(line: string): void {
     this.#place.say(line);
     this.#draw();
   }
 
-  /** Draws them for the last time. */
+  /** Draws the lines one last time. */
   close(): void {
     clearTimeout(this.#timer);
     this.#draw();

@@ -1,9 +1,12 @@
-/** What ends a command, heard from the beginning on: nothing may be left behind half done. */
+/** Turns the termination signals into an AbortSignal, so that a command can stop cleanly. */
 import process from 'node:process';
 
 const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Hears them until they are forgotten; meanwhile they do not end the process. */
+/**
+ * Handles SIGINT, SIGTERM and SIGHUP until it is disposed. Meanwhile they do not terminate the
+ * process.
+ */
 export class StopSignals {
   readonly #heard = (): void => this.#controller.abort();
   readonly #controller = new AbortController();
@@ -12,7 +15,7 @@ export class StopSignals {
     for (const name of names) process.on(name, this.#heard);
   }
 
-  /** Aborts with the first of them. */
+  /** Aborts on the first signal. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }

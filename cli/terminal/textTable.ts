@@ -1,12 +1,11 @@
-/** Lines of text in columns. */
+/** Formats text in aligned columns. */
 
-/** What is above a column, and on which side its cells begin. */
 export interface Column {
   readonly title: string;
   readonly align: 'left' | 'right';
 }
 
-/** The header and a line for each row, without anything at their ends. */
+/** Returns the header and a line per row, without trailing spaces. */
 export function textTable(
   columns: readonly Column[],
   rows: readonly (readonly string[])[],

@@ -1,9 +1,9 @@
-/** Text in lines that fit on a terminal. */
+/** Wraps text to the width of a terminal. */
 
-/** What every terminal has, less the last column, in which some would wrap by themselves. */
+/** 80 columns minus the last, in which some terminals wrap. */
 const usualWidth = 79;
 
-/** `text` in lines of whole words; all but the first begin with `indent`. */
+/** Wraps `text` at spaces. All lines but the first start with `indent`. */
 export function wrapped(text: string, indent = '', width = usualWidth): string[] {
   const lines: string[] = [];
   let line = '';

@@ -1,4 +1,4 @@
-/** Who appends: the workers of a run, each with its own way to the cluster. */
+/** Creates the workers of a run, each with its own client. */
 import { draw } from '../../../sim/chance.js';
 import { killPurposes } from '../killPurposes.js';
 import { ClerkAppender } from './clerkAppender.js';
@@ -9,19 +9,19 @@ import type { Workers } from './workers.js';
 
 const redisWorkers = 64;
 const clerkWorkers = 16;
-/** Half leave a server that is silent, half wait for what it says in the end, ms. */
+/** Half of the workers give up on a silent server early; the others wait for its response. */
 const answerMsMaxes = [1_000, 10_000];
 
-/** Where appenders find their cluster. */
+/** The addresses of the cluster under test. */
 export interface AppendingSite {
-  /** Its name, and where native clients find servers. */
+  /** The cluster name and the Raft addresses, for native clients. */
   readonly name: string;
   readonly addresses: readonly string[];
-  /** Where the others find those that belong to it by then. */
+  /** The client ports of the current members. */
   readonly memberPorts: readonly number[];
 }
 
-/** Has all workers begin, and answers a line that says who they are. */
+/** Starts the ioredis and Clerk workers, and returns their description. */
 export function addAppenders(workers: Workers, cluster: AppendingSite, seed: number): string {
   for (let worker = 0; worker < redisWorkers; worker++) {
     const options = rovingOptions(cluster, seed, worker);
@@ -33,7 +33,7 @@ export function addAppenders(workers: Workers, cluster: AppendingSite, seed: num
   return `${redisWorkers} connections of ioredis and ${clerkWorkers} clerks append`;
 }
 
-/** As many workers at the `ports` of etcd, as patient as those of ioredis. */
+/** Starts the same number of workers against etcd, with the timeouts of the ioredis workers. */
 export function addEtcdAppenders(
   workers: Workers,
   cluster: Pick<AppendingSite, 'memberPorts'>,

@@ -1,20 +1,22 @@
-/** What a worker appends through: a Redis client, or the Clerk. */
+/**
+ * The interface through which workers append, and a base class for clients that fail over to
+ * another server after any error and never resend.
+ */
 
 /**
- * What became of an append. *Done*: it is applied, once; `length` is that of the value with it, if
- * the way says so. *Not done*: it took no effect and never will. *Unknown*: it may have taken
- * effect, or may yet, but not twice.
+ * The outcome of an append. *Done*: applied exactly once; `length` is the value's new length, if
+ * the client reports it. *Not done*: never takes effect. *Unknown*: takes effect at most once.
  */
 export type Outcome =
   | { readonly type: 'done'; readonly length?: number }
   | { readonly type: 'notDone' | 'unknown'; readonly reason: string };
 
-/** One connection to the cluster, or what stands for one: asked for one append at a time. */
+/** A client of the cluster that performs one append at a time. */
 export interface Appender {
-  /** Answers when something can be sent; false once it is closed. */
+  /** Resolves with true when an append can be sent, or with false once the appender is closed. */
   whenReady(): Promise<boolean>;
-  /** Appends `text` to the value of `key`. Always answers, and never rejects. */
+  /** Appends `text` to the value of `key`. Always resolves. */
   append(key: string, text: string): Promise<Outcome>;
-  /** What is under way ends as *unknown*. */
+  /** An append in flight ends as *unknown*. */
   close(): void;
 }

@@ -1,9 +1,9 @@
-/** The Clerk's way to a cluster that is not there. What it does with one is what a run shows. */
+/** Tests the Clerk appender without a cluster. The kill test itself covers the other cases. */
 import { expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
 import { ClerkAppender } from './clerkAppender.js';
 
-it('says not done of what certainly never left', async () => {
+it('reports not done for an append that was never sent', async () => {
   const [port] = await freePorts(1);
   const appender = new ClerkAppender('none', [`127.0.0.1:${port}`]);
   expect(await appender.whenReady()).toBe(true);

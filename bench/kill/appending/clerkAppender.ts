@@ -1,6 +1,6 @@
 /**
- * Appends through the Clerk, which resends what was lost under one session and number: so that it
- * is applied once all the same.
+ * Appends through the Clerk, which retries under the same session and sequence number, so each
+ * append is applied at most once.
  */
 
 import { PromisingClient } from '../../../actors/client/promisingClient.js';

@@ -1,4 +1,4 @@
-/** The client of etcd against servers that answer, refuse, hang up, or say nothing at all. */
+/** Tests the etcd appender against fake servers that respond, reject, disconnect or stay silent. */
 import { createServer, type Http2Server, type ServerHttp2Session } from 'node:http2';
 import { afterEach, expect, it } from 'vitest';
 import { EtcdAppender } from './etcdAppender.js';
@@ -23,7 +23,7 @@ async function appenderTo(behaviour: Behaviour, answerMsMax = 5_000): Promise<Et
     stream.on('error', () => {});
     if (behaviour === 'hangs up') stream.session?.destroy();
     if (behaviour === 'refuses') {
-      // An error of gRPC comes without a message, and with all it says in the first headers.
+      // A gRPC error has no message; its status is in the first headers.
       stream.respond({ 'grpc-status': '14', 'grpc-message': 'no leader' }, { endStream: true });
     }
     if (behaviour !== 'answers') return;
@@ -39,13 +39,13 @@ async function appenderTo(behaviour: Behaviour, answerMsMax = 5_000): Promise<Et
   return appender;
 }
 
-it('says done of what etcd has acknowledged', async () => {
+it('reports done for an acknowledged write', async () => {
   const appender = await appenderTo('answers');
   expect(await appender.append('k', 'e0.1;')).toEqual({ type: 'done' });
   expect(await appender.append('k', 'e0.2;')).toEqual({ type: 'done' });
 });
 
-it('quotes what etcd refuses, and connects again', async () => {
+it('quotes the error of a rejected write, and reconnects', async () => {
   const appender = await appenderTo('refuses');
   for (const tag of ['e0.1;', 'e0.2;']) {
     expect(await appender.append('k', tag)).toEqual({ type: 'unknown', reason: 'no leader' });
@@ -53,7 +53,7 @@ it('quotes what etcd refuses, and connects again', async () => {
   }
 });
 
-it('says unknown where etcd hangs up or does not answer in time', async () => {
+it('reports unknown if etcd disconnects or times out', async () => {
   for (const appender of [await appenderTo('hangs up'), await appenderTo('is silent', 50)]) {
     expect(await appender.append('k', 'e0.1;')).toMatchObject({ type: 'unknown' });
   }

@@ -1,4 +1,4 @@
-/** Writes to etcd as the others append to raftchart: of its answers, only their times matter. */
+/** Puts the kill test's load on etcd. Only the times of the acknowledgements are evaluated. */
 import { EtcdClient } from '../cases/etcdClient.js';
 import {
   type Connection,
@@ -7,7 +7,7 @@ import {
   type RovingOptions,
 } from './rovingAppender.js';
 
-/** Each tag replaces the one before: etcd has no append. */
+/** etcd has no append, so each tag overwrites the previous one. */
 export class EtcdAppender extends RovingAppender {
   constructor(options: RovingOptions) {
     super(connectEtcd, options);

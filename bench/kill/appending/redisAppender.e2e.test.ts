@@ -1,4 +1,6 @@
-/** The standard client against servers that answer, refuse, hang up, or say nothing at all. */
+/**
+ * Tests the ioredis appender against fake servers that respond, reject, disconnect or stay silent.
+ */
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
@@ -16,7 +18,10 @@ afterEach(() => {
   for (const server of servers.splice(0)) server.close();
 });
 
-/** A server that does so when it is asked to append; answers its port, and what it was asked. */
+/**
+ * Starts a fake server with this reaction to APPEND. Returns its port and a count of the appends
+ * received.
+ */
 async function serve(behaviour: Behaviour) {
   let appends = 0;
   const server = createServer((socket) => {
@@ -39,12 +44,12 @@ async function serve(behaviour: Behaviour) {
   return { port, appends: () => appends };
 }
 
-/** Whatever a client asks on connecting: one answer for each request that begins in `text`. */
+/** Returns +OK for each handshake command in `text`. */
 function plainAnswers(text: string): string {
   return (text.match(/^\*\d+\r$/gmu) ?? []).map(() => '+OK\r\n').join('');
 }
 
-/** In turn, if `choose` says nothing else. */
+/** Tries the ports round-robin, unless `choose` is given. */
 function appenderTo(
   ports: readonly number[],
   answerMsMax = 5_000,
@@ -61,14 +66,14 @@ function appenderTo(
 }
 
 describe('an append through ioredis', () => {
-  it('is done, and says how long the value is with it', async () => {
+  it('is done, and reports the new length of the value', async () => {
     const { port } = await serve('answers');
     const appender = appenderTo([port]);
     expect(await appender.whenReady()).toBe(true);
     expect(await appender.append('k', 'tag;')).toEqual({ type: 'done', length: 12 });
   });
 
-  it('is not done when the server answers an error', async () => {
+  it('is not done if the server replies with an error', async () => {
     const { port } = await serve('refuses');
     const appender = appenderTo([port]);
     await appender.whenReady();
@@ -76,7 +81,7 @@ describe('an append through ioredis', () => {
     expect(await appender.append('k', 'tag;')).toEqual({ type: 'notDone', reason });
   });
 
-  it('is unknown when the server hangs up, and is not sent again', async () => {
+  it('is unknown if the server disconnects, and is not resent', async () => {
     const [lost, next] = [await serve('hangs up'), await serve('answers')];
     const choose = () => Math.min(lost.appends(), 1);
     const appender = appenderTo([lost.port, next.port], 5_000, choose);
@@ -87,14 +92,14 @@ describe('an append through ioredis', () => {
     expect([lost.appends(), next.appends()]).toEqual([1, 1]);
   });
 
-  it('is unknown when there is no answer in time', async () => {
+  it('is unknown if the response times out', async () => {
     const { port } = await serve('is silent after connecting');
     const appender = appenderTo([port], 50);
     await appender.whenReady();
     expect(await appender.append('k', 'tag;')).toMatchObject({ type: 'unknown' });
   });
 
-  it('goes to another server when one is down, or connects and says nothing', async () => {
+  it('fails over if a server is down, or accepts connections but stays silent', async () => {
     const [down] = await freePorts(1);
     const [stopped, up] = [await serve('is silent'), await serve('answers')];
     const appender = appenderTo([down!, stopped.port, up.port]);
@@ -104,7 +109,7 @@ describe('an append through ioredis', () => {
 });
 
 describe('a closed appender', () => {
-  it('is not ready any more, even if no server answers', async () => {
+  it('stops waiting for a connection', async () => {
     const [down] = await freePorts(1);
     const appender = appenderTo([down!]);
     const isReady = appender.whenReady();

@@ -1,4 +1,4 @@
-/** Appends through a standard client of the Redis protocol, with its automatic resending off. */
+/** Appends through ioredis, with automatic resending disabled. */
 import { Redis, type RedisOptions, ReplyError } from 'ioredis';
 import { sleep } from '../../../cli/polling.js';
 import type { Outcome } from './appender.js';
@@ -25,17 +25,17 @@ export class RedisAppender extends RovingAppender {
   }
 }
 
-/** A client that sends nothing twice; undefined where the server does not take it in time. */
+/** Returns a client that never resends, or undefined if the connection fails or times out. */
 export async function connectRedis(port: number, answerMsMax: number): Promise<Redis | undefined> {
   const client = new Redis({ ...sendsOnce, port, commandTimeout: answerMsMax });
-  // Whatever it is, it fails the command as well.
+  // Every error also fails the pending command.
   client.on('error', () => {});
   const isReady = client.connect().then(
     () => true,
     () => false,
   );
-  // A stopped process still accepts connections, and then neither answers nor hangs up: the client
-  // would wait for that even after `disconnect`.
+  // The kernel still accepts connections for a suspended process, which then never responds.
+  // ioredis would keep waiting even after `disconnect`.
   if (await Promise.race([isReady, sleep(connectMsMax).then(() => false)])) return client;
   client.disconnect();
   return undefined;
@@ -58,7 +58,10 @@ async function append(client: Redis, key: string, text: string): Promise<Outcome
   }
 }
 
-/** An error that the server answered says that the command was not executed. */
+/**
+ * An error reply means that the command was not executed. Any other error leaves the outcome
+ * unknown.
+ */
 export function failedType(error: unknown): 'notDone' | 'unknown' {
   return error instanceof ReplyError ? 'notDone' : 'unknown';
 }

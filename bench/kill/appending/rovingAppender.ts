@@ -5,29 +5,28 @@
 import { sleep } from '../../../cli/polling.js';
 import type { Appender, Outcome } from './appender.js';
 
-/** A server that has not taken a connection and answered on it by then is not waited for, ms. */
+/** Timeout for connecting, including the protocol handshake. */
 export const connectMsMax = 200;
-/** How soon another server is tried where one cannot be reached, ms. */
+/** Delay before the next server is tried. */
 const retryMs = 10;
 
 /** An open connection to one server. */
 export interface Connection {
-  /** Always answers, and never rejects. */
+  /** Always resolves. */
   append(key: string, text: string): Promise<Outcome>;
   close(): void;
 }
 
-/** Whom to ask, and how patiently. */
 export interface RovingOptions {
-  /** Where the servers take clients by then. */
+  /** Returns the client ports of the current members. */
   readonly ports: () => readonly number[];
-  /** Draws which of them to try next: a number below their count. */
+  /** Returns the index of the next server to try, below `count`. */
   readonly choose: (below: number) => number;
-  /** A server that has not answered by then is left, ms; what it was asked is *unknown*. */
+  /** After this time, the append's outcome is *unknown* and the connection is closed. */
   readonly answerMsMax: number;
 }
 
-/** Connects to `port`; answers nothing where that fails, or takes longer than `connectMsMax`. */
+/** Connects to `port`. Returns undefined on failure or after `connectTimeoutMs`. */
 export type Connect = (port: number, answerMsMax: number) => Promise<Connection | undefined>;
 
 export class RovingAppender implements Appender {

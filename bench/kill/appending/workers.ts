@@ -1,4 +1,4 @@
-/** The workers: each appends its tags one after another, and notes what became of them. */
+/** Workers that append tags sequentially and record each outcome in the history. */
 
 import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/chance.js';
@@ -6,21 +6,19 @@ import type { History } from '../history.js';
 import { killPurposes } from '../killPurposes.js';
 import type { Appender } from './appender.js';
 
-/** How many values the tags are appended to. */
 export const keyCount = 16;
 
-/** A worker that has no server to ask, or no answer, is not waited for any longer, ms. */
+/** How long `stop` waits for appends in flight. */
 const patienceMs = 15_000;
 
-/** The keys that tags are appended to. */
+/** The keys to which tags are appended. */
 export const keys: readonly string[] = Array.from({ length: keyCount }, (_, i) => `tags:${i}`);
 
-/** What the workers are told. */
 export interface WorkersOptions {
   readonly history: History;
-  /** Decides which tag goes to which key. */
+  /** Seeds the choice of key for each tag. */
   readonly seed: number;
-  /** How long a worker waits after an answer, ms. */
+  /** Delay between a response and the worker's next append. */
   readonly pauseMs: number;
 }
 
@@ -38,16 +36,13 @@ export class Workers {
     return [...this.#appenders.keys()];
   }
 
-  /** Has one more worker begin; its tags carry its name, which nobody else has. */
+  /** Starts a worker. `name` must be unique, because it prefixes the worker's tags. */
   add(name: string, appender: Appender): void {
     this.#appenders.set(name, appender);
     this.#working.push(this.#work(name, this.#working.length, appender));
   }
 
-  /**
-   * Answers when each worker has the answer that it waits for, or has waited for long enough, and
-   * has closed its connection.
-   */
+  /** Waits for the appends in flight, up to a timeout, and closes all connections. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     const ended = Promise.all(this.#working);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type BigKey, bigValue, verifyBigKeys } from './bigValues.js';
 
-/** Two were acknowledged; the first was not answered, nor the fourth. */
+/** Writes 2 and 3 were acknowledged; the outcomes of 1 and 4 are unknown. */
 const bigKey: BigKey = { key: 'big:0', sent: 4, acknowledged: 3, unknown: new Set([1, 4]) };
 
 function verify(value: string | undefined): readonly string[] {
@@ -9,17 +9,17 @@ function verify(value: string | undefined): readonly string[] {
 }
 
 describe('a big value', () => {
-  it('may be the last that was acknowledged, or one without an answer', () => {
+  it('may be the last acknowledged one, or one with unknown outcome', () => {
     for (const number of [1, 3, 4]) expect(verify(bigValue('big:0', number))).toEqual([]);
   });
 
-  it('may not be older, cut short, or gone', () => {
+  it('may not be stale, truncated or missing', () => {
     expect(verify(bigValue('big:0', 2))).toHaveLength(1);
     expect(verify(bigValue('big:0', 3).slice(0, -1))).toHaveLength(1);
     expect(verify(undefined)).toEqual([expect.stringMatching(/big:0 has 0 characters/u)]);
   });
 
-  it('has to have been acknowledged at all', () => {
+  it('must be acknowledged at least once', () => {
     const none: BigKey = { key: 'big:1', sent: 1, acknowledged: 0, unknown: new Set([1]) };
     expect(verifyBigKeys([none], new Map())).toEqual(['no big value was acknowledged']);
     expect(verifyBigKeys([none, bigKey], new Map([['big:0', bigValue('big:0', 3)]]))).toEqual([]);

@@ -1,6 +1,6 @@
 /**
- * Values of some megabytes that are written through a follower, and clients there that ask for them
- * and read nothing of the answers.
+ * Background load: writes values of several megabytes through a follower, while other clients
+ * request them there and never read the responses.
  */
 import { sleep } from '../../../cli/polling.js';
 import { numberOf } from '../killableServers.js';
@@ -9,21 +9,21 @@ import type { Beside, BesideSite } from './killCase.js';
 const valueBytes = 4 * 2 ** 20;
 const writerCount = 2;
 const slowReaderCount = 4;
-/** So many values a client asks for that reads none: more than a server may hold for it. */
+/** GETs per slow reader; their responses exceed what a server may buffer for one client. */
 const ignoredCount = 8;
-/** How long a client ignores its answers before it hangs up and another comes, ms. */
+/** How long a slow reader stays connected before a new one replaces it. */
 const ignoringMs = 5_000;
-/** Between the answer to a writer and its next value, and after any failure, ms. */
+/** Delay between a writer's values, and after any failure. */
 const pauseMs = 1_000;
 
-/** The values of one key, which are numbered from 1 in the order of their writing. */
+/** The write history of one key. Writes are numbered from 1. */
 export interface BigKey {
   readonly key: string;
-  /** The number of the last that was sent; 0 if there was none. */
+  /** The number of the last write sent, or 0. */
   sent: number;
-  /** The number of the last that was acknowledged; 0 if there was none. */
+  /** The number of the last acknowledged write, or 0. */
   acknowledged: number;
-  /** Those without an answer, which may come into effect at any time, or never. */
+  /** Writes with unknown outcome, which may take effect at any time or never. */
   readonly unknown: Set<number>;
 }
 
@@ -75,15 +75,15 @@ async function writeNext({ client }: BesideSite, port: number, bigKey: BigKey): 
   bigKey.acknowledged = number;
 }
 
-/** What a key holds after its write with a number. */
+/** Returns the value of the write with this number; 0 is the empty initial value. */
 export function bigValue(key: string, number: number): string {
   if (number === 0) return '';
   return `${key}.${number};`.padEnd(valueBytes, 'x');
 }
 
 /**
- * A key has to hold the last value that was acknowledged, or one without an answer; and something
- * has to have been acknowledged.
+ * Checks that each key holds its last acknowledged value or one with unknown outcome, and that at
+ * least one write was acknowledged.
  */
 export function verifyBigKeys(
   bigKeys: readonly BigKey[],
@@ -97,8 +97,9 @@ export function verifyBigKeys(
     const value = values.get(key) ?? '';
     if (allowed.some((number) => value === bigValue(key, number))) return [];
     return [
-      `acknowledged big values are kept: broken: ${key} has ${value.length} characters from ` +
-        `${JSON.stringify(value.slice(0, 20))} on, and not number ${allowed.join(' or ')}`,
+      `acknowledged big values are present: violated: ${key} has ${value.length} ` +
+        `characters starting with ${JSON.stringify(value.slice(0, 20))}; expected write ` +
+        `${allowed.join(' or ')}`,
     ];
   });
 }

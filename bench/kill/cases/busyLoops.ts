@@ -5,7 +5,7 @@ import process from 'node:process';
 import { spawnLogged } from '../../benchProcess.js';
 import type { Beside, BesideSite } from './killCase.js';
 
-/** One for each processor. */
+/** Creates CPU contention with one spinning process per core. */
 export async function busyLoops({ folder }: BesideSite): Promise<Beside> {
   const loops = Array.from({ length: availableParallelism() }, (_, i) => {
     const words = ['--eval', 'for (;;);'];

@@ -1,4 +1,4 @@
-/** Plays a case: kills of the leader of raftchart, and then of etcd, under the same difficulty. */
+/** Runs a case: kills the leader of raftchart, then of etcd, under the same adverse condition. */
 import { mkdirSync } from 'node:fs';
 import { EtcdCluster, etcdVersion } from '../../cluster/etcdServers.js';
 import { addAppenders, addEtcdAppenders } from '../appending/addAppenders.js';
@@ -12,13 +12,12 @@ import { interruptionLines, interruptionsOf, verifyInterruptions } from './inter
 import type { Beside, BesideSite, EtcdShare, KillCase } from './killCase.js';
 import { etcdClient, redisClient } from './systemClients.js';
 
-/** What the servers of raftchart have shown under a case. */
 interface OwnTrial extends Trial {
-  /** A line for each promise about data that was broken. */
+  /** A line for each violated data guarantee. */
   readonly broken: readonly string[];
 }
 
-/** Answers the lines of the promises that were broken; data and logs are under `folder`. */
+/** Returns a line for each violated guarantee. Data and logs go under `folder`. */
 export async function caseRun(
   killCase: KillCase,
   options: TrialOptions,
@@ -36,7 +35,7 @@ export async function caseRun(
   const etcdGaps = typeof etcd === 'string' ? undefined : interruptionsOf(etcd);
   for (const line of ['', ...interruptionLines(ownGaps, etcdGaps)]) print(line);
   if (typeof etcd === 'string') print(`No comparison: ${etcd}`);
-  else if (share.without !== undefined) print(`etcd had no such difficulty: ${share.without}`);
+  else if (share.without !== undefined) print(`etcd ran without this condition: ${share.without}`);
   if (etcdGaps === undefined || share.isUnfair) return broken;
   return [...broken, ...verifyInterruptions(ownGaps, etcdGaps)];
 }
@@ -64,7 +63,7 @@ async function ownTrial(
   });
 }
 
-/** Ends what goes on beside the load when that has ended. */
+/** Runs the trial, then stops the background load. */
 async function whileGoing(going: Beside | undefined, play: () => Promise<Trial>): Promise<Trial> {
   try {
     return await play();
@@ -73,7 +72,7 @@ async function whileGoing(going: Beside | undefined, play: () => Promise<Trial>)
   }
 }
 
-/** Without what goes on beside the load. */
+/** Drops the keys of the background load from a reading. */
 function tagsOnly({ by, values }: Reading): Reading {
   return { by, values: new Map([...values].filter(([key]) => keys.includes(key))) };
 }

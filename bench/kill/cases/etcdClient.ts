@@ -1,20 +1,21 @@
-/** A client of etcd: calls of gRPC over one connection of `node:http2`. */
+/** A minimal etcd client: gRPC calls over one `node:http2` connection. */
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from 'node:http2';
 import { putRequest, rangeRequest } from '../../cluster/grpcMessage.js';
 
 export class EtcdClient {
   readonly #session: ClientHttp2Session;
 
-  /** Connects to `port` of this machine; rejects where nobody answers there within `msMax`. */
+  /** Connects to a loopback port. Rejects if the handshake takes longer than `timeoutMs`. */
   static async connect(port: number, msMax: number): Promise<EtcdClient> {
     const session = connect(`http://127.0.0.1:${port}`);
-    const timer = setTimeout(() => session.destroy(new Error('no answer')), msMax);
+    const timer = setTimeout(() => session.destroy(new Error('connection timed out')), msMax);
     try {
       await new Promise((resolve, reject) => {
         session.once('remoteSettings', resolve);
-        // Stays, as a session that fails later says so once more: its calls have heard it.
+        // This listener stays registered to swallow later session errors, which also fail the
+        // calls.
         session.on('error', reject);
-        session.once('close', () => reject(new Error(`port ${port} hung up`)));
+        session.once('close', () => reject(new Error(`port ${port} closed the connection`)));
       });
     } finally {
       clearTimeout(timer);
@@ -26,18 +27,18 @@ export class EtcdClient {
     this.#session = session;
   }
 
-  /** Answers when the write is acknowledged; rejects where etcd says no, or nothing in time. */
+  /** Resolves when the write is acknowledged. Rejects on an error or a timeout. */
   async put(key: string, value: string, answerMsMax: number): Promise<void> {
     const call = this.#call('Put', putRequest(key, value));
     call.resume();
     await new Promise<void>((resolve, reject) => {
-      const timer = setTimeout(() => call.destroy(new Error('no answer in time')), answerMsMax);
-      let failure = 'the connection has ended';
+      const timer = setTimeout(() => call.destroy(new Error('response timed out')), answerMsMax);
+      let failure = 'the connection is closed';
       const take = (headers: Readonly<Record<string, unknown>>): void => {
         const status = headers['grpc-status'];
         if (status !== undefined) failure = status === '0' ? '' : String(headers['grpc-message']);
       };
-      // An error comes without a message, and its status then with the first headers.
+      // An error response has no message, and its status is in the first headers.
       call.on('response', take);
       call.on('trailers', take);
       call.on('error', ({ message }: Error) => {
@@ -51,7 +52,7 @@ export class EtcdClient {
     });
   }
 
-  /** Asks for a value, and takes nothing of the answer. */
+  /** Requests a value and never reads the response. */
   askAndIgnore(key: string): void {
     this.#call('Range', rangeRequest(key)).on('error', () => {});
   }

@@ -1,28 +1,28 @@
-/** The longest times without an acknowledged write, and how they compare with those of etcd. */
+/** Compares raftchart's longest intervals without an acknowledged write with etcd's. */
 import { tableLines } from '../../table.js';
 import { gapMs, gapsWithin } from '../gaps.js';
 import type { Trial } from '../trial.js';
 
 /**
- * So many times as long as in etcd is too long. Both draw election timeouts from a range that ends
- * at twice its beginning, so that chance alone can make such a difference between a few deaths.
+ * Limit for raftchart's gap relative to etcd's. Both systems draw election timeouts from [t, 2t],
+ * so chance alone can cause a factor of two over a few kills.
  */
 const ratioMax = 2;
 
-/** In ms. */
+/** The longest gaps of a trial. */
 export interface Interruptions {
-  /** That began between the death of a leader and the moment when all servers had caught up. */
-  readonly afterDeath: number;
-  /** That began at any time of the run. */
-  readonly overAll: number;
+  /** Among the gaps that began between a leader kill and full recovery. */
+  readonly afterKillMs: number;
+  /** Among all gaps of the trial. */
+  readonly overallMs: number;
 }
 
 const titles: Readonly<Record<keyof Interruptions, string>> = {
-  afterDeath: 'after the death of a leader',
-  overAll: 'over all',
+  afterKillMs: 'after a leader kill',
+  overallMs: 'overall',
 };
 
-/** Of a trial in which each round kills the leader. */
+/** Requires a trial in which every round kills the leader. */
 export function interruptionsOf({
   history: { acknowledgedMs },
   gaps,
@@ -33,10 +33,10 @@ export function interruptionsOf({
   const firstMs = acknowledgedMs[0] ?? 0;
   const all = gapsWithin(acknowledgedMs, firstMs, gaps.at(-1)?.round.endedMs ?? firstMs);
   const longest = (of: typeof all) => of.reduce((ms, gap) => Math.max(ms, gapMs(gap)), 0);
-  return { afterDeath: longest(afterDeaths), overAll: longest(all) };
+  return { afterKillMs: longest(afterDeaths), overallMs: longest(all) };
 }
 
-/** Both side by side, for people; that of etcd may be missing. */
+/** Formats both systems side by side. etcd's column may be empty. */
 export function interruptionLines(own: Interruptions, etcd: Interruptions | undefined): string[] {
   const rows = Object.entries(titles).map(([kind, title]) => [
     title,
@@ -45,13 +45,13 @@ export function interruptionLines(own: Interruptions, etcd: Interruptions | unde
   return tableLines(['longest time without an acknowledged write, ms', 'raftchart', 'etcd'], rows);
 }
 
-/** A line for each that is too long beside that of etcd. */
+/** Returns a line for each gap that is too long relative to etcd's. */
 export function verifyInterruptions(own: Interruptions, etcd: Interruptions): readonly string[] {
   return Object.entries(titles).flatMap(([kind, title]) => {
     const [ownMs, etcdMs] = [own, etcd].map((of) => of[kind as keyof Interruptions]);
     if (ownMs! <= ratioMax * etcdMs!) return [];
     return [
-      `at most ${ratioMax} times as long without an acknowledged write as etcd: broken ${title}: ` +
+      `gaps at most ${ratioMax} times as long as in etcd: violated ${title}: ` +
         `${ownMs!.toFixed(0)} ms, and ${etcdMs!.toFixed(0)} ms in etcd`,
     ];
   });

@@ -1,8 +1,7 @@
 /**
- * Run before a server of raftchart (`node --import jumpingClock.js?ms=500`): every so often its
- * wall clock jumps, forward and back, by more than an hour as well. The servers do not jump alike.
- * The clock is right until the server listens for the first time: a clock that is wrong when a
- * server starts is another matter.
+ * Preload (`node --import jumpingClock.js?ms=500`) that makes the wall clock jump forward and back
+ * by up to two hours, differently in each process. Jumps begin when the server first listens,
+ * because a clock that is wrong at startup is a different fault.
  */
 import { Server } from 'node:net';
 

@@ -1,47 +1,49 @@
-/** What makes the death of a leader harder, for raftchart and for what it is compared with. */
+/**
+ * Defines a case: an adverse condition under which the leaders of raftchart and etcd are killed.
+ */
 import type { EtcdOptions } from '../../cluster/etcdServers.js';
 import type { KillableServers } from '../killableServers.js';
 
 export interface KillCase {
-  /** What is the matter, in a line. */
+  /** One line for the help and the output. */
   readonly what: string;
-  /** The address of a module that Node runs first in each server of raftchart. */
+  /** A module that Node preloads in each raftchart server. */
   readonly preload?: URL;
-  /** Begins what goes on beside the load. */
+  /** Starts the background load. */
   readonly beside?: (site: BesideSite) => Promise<Beside>;
-  /** How etcd gets the same, as far as it can. */
+  /** Returns how to run etcd under the same condition, as far as possible. */
   readonly etcd: () => EtcdShare;
 }
 
-/** How etcd is run. */
 export interface EtcdShare extends EtcdOptions {
-  /** Why it runs without any of the difficulty, if it does. */
+  /** If set, etcd runs without the condition, for this reason. */
   readonly without?: string;
-  /** Whether a comparison would then say nothing. */
+  /** Whether that makes the comparison meaningless. */
   readonly isUnfair?: boolean;
 }
 
-/** The cluster that something goes on beside, and a way to it. */
 export interface BesideSite {
   readonly cluster: KillableServers;
   readonly client: SystemClient;
-  /** For the logs of processes. */
+  /** For process logs. */
   readonly folder: string;
 }
 
-/** How the servers of a system are written to and asked, one by one. */
+/** Sends requests to one server of raftchart or etcd. */
 export interface SystemClient {
-  /** Writes once through the server at `port`; rejects where that failed, or may have. */
+  /**
+   * Writes once through the server at `port`. Rejects if the write failed or its outcome is
+   * unknown.
+   */
   set(port: number, key: string, value: string): Promise<void>;
-  /** Asks the server at `port` for each of `keys`, and reads nothing until it is closed. */
+  /** Requests each of `keys` from the server at `port`, and never reads the responses. */
   ignoreAnswers(port: number, keys: readonly string[]): Promise<{ close(): void }>;
 }
 
 export interface Beside {
-  /** What it has written, to be read at the end. */
+  /** The keys that the load wrote, which are read at the end. */
   readonly keys: readonly string[];
-  /** Answers when it has ended. */
   stop(): Promise<void>;
-  /** A line for each value that is not what it has to be. */
+  /** Returns a line for each wrong value. */
   verify(values: ReadonlyMap<string, string>): readonly string[];
 }

@@ -1,4 +1,6 @@
-/** The cases of the kill test, by the names that the command line has for them. */
+/**
+ * The adverse conditions of the kill test, by command-line name, and their simple background loads.
+ */
 import { spawnSync } from 'node:child_process';
 import { bigValues } from './bigValues.js';
 import { busyLoops } from './busyLoops.js';
@@ -7,12 +9,12 @@ import { lastingKeys } from './lastingKeys.js';
 
 const syncMs = 150;
 const jumpEveryMs = 500;
-/** What etcd takes at most in one request, bytes: by default less than a big value. */
+/** etcd's default request limit is smaller than a big value. */
 const etcdRequestBytesMax = 16 * 2 ** 20;
 
 export const killCases = {
   'big-values': {
-    what: 'values of 4 MiB go through a follower, where other clients read no answers',
+    what: '4 MiB values pass through a follower that also has slow readers',
     beside: bigValues,
     etcd: () => ({ extraArgs: [`--max-request-bytes=${etcdRequestBytesMax}`] }),
   },
@@ -28,11 +30,11 @@ export const killCases = {
     what: `the wall clock of each server jumps every ${jumpEveryMs} ms, by up to two hours`,
     preload: new URL(`jumpingClock.js?ms=${jumpEveryMs}`, import.meta.url),
     beside: lastingKeys,
-    // Jumps may cost nothing, so the comparison is fair.
-    etcd: () => ({ without: 'only root could have it read another clock' }),
+    // Clock jumps should cost nothing, so the comparison is still fair.
+    etcd: () => ({ without: 'changing its clock requires root' }),
   },
   'busy-loops': {
-    what: 'a program beside the servers keeps each processor busy',
+    what: 'other processes keep every core busy',
     beside: busyLoops,
     etcd: () => ({}),
   },
@@ -41,15 +43,15 @@ export const killCases = {
 export type CaseName = keyof typeof killCases;
 
 /**
- * strace holds back the answer to each sync. With `-D` the process that is started is etcd itself,
- * and strace its child, so that signals reach the right one.
+ * strace delays the return of each sync. With `-D`, the spawned process is etcd and strace is its
+ * child, so signals reach etcd.
  */
 const slowSyncsByStrace = [
   'strace -D -f --seccomp-bpf -qq -o /dev/null -e trace=fsync,fdatasync',
   `-e inject=fsync,fdatasync:delay_exit=${syncMs * 1_000}`,
 ].flatMap((words) => words.split(' '));
 
-/** Whether strace is here, and may trace. */
+/** Returns whether strace is installed and permitted to trace. */
 function canTrace(): boolean {
   const [command, ...words] = slowSyncsByStrace;
   return spawnSync(command!, [...words, process.execPath, '--version']).status === 0;

@@ -4,9 +4,10 @@ import { RespClient } from '../../cluster/respClient.js';
 import type { Beside, BesideSite } from './killCase.js';
 
 const keyCount = 100;
-/** How long they last, s: less than some jumps. */
+/** Longer than the run, but shorter than some clock jumps. */
 const lastingSeconds = '600';
 
+/** Writes keys with a TTL, which no clock jump may expire early. */
 export async function lastingKeys({ cluster }: BesideSite): Promise<Beside> {
   const keys = Array.from({ length: keyCount }, (_, i) => `lasting:${i}`);
   const client = new RespClient(cluster.clientPorts[0]!);

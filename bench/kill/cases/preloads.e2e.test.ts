@@ -1,4 +1,4 @@
-/** What is run before a server, run before a few lines instead. */
+/** Tests the preloads with short scripts instead of servers. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { expect, it, onTestFinished } from 'vitest';
 
 const compiled = new URL('../../../dist/bench/kill/cases/', import.meta.url);
 
-/** Runs `lines` as a module after a preload, and answers what they print. */
+/** Runs `script` as a module after a preload, and returns its stdout. */
 async function run(preload: string, lines: string): Promise<string> {
   const { href } = new URL(preload, compiled);
   const words = [`--import=${href}`, '--input-type=module', '--eval', lines];
@@ -16,7 +16,7 @@ async function run(preload: string, lines: string): Promise<string> {
   return stdout;
 }
 
-it('slow syncs are answered late, and so are writes that write through', async () => {
+it('slow syncs delay fsync and O_DSYNC writes', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'raftchart-slow-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const printed = await run(
@@ -33,7 +33,7 @@ it('slow syncs are answered late, and so are writes that write through', async (
   expect(printed.trim().split('\n').sort()).toEqual(['5 true', 'sync true']);
 });
 
-it('a jumping clock is right until a server listens, and then jumps', async () => {
+it('a jumping clock is correct until a server listens, and then jumps', async () => {
   const printed = await run(
     'jumpingClock.js?ms=1',
     `import { createServer } from 'node:net';

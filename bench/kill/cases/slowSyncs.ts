@@ -1,7 +1,6 @@
 /**
- * Run before a server of raftchart (`node --import slowSyncs.js?ms=150`): whatever makes bytes
- * durable is answered so much later, as by a disk that takes so long. That are syncs, and writes to
- * descriptors that write through.
+ * Preload (`node --import slowSyncs.js?ms=150`) that emulates a slow disk: it delays the completion
+ * of every sync and of every write to an `O_DSYNC` descriptor.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -12,7 +11,7 @@ type Call = (...words: unknown[]) => void;
 const syncMs = Number(new URL(import.meta.url).searchParams.get('ms'));
 const throughDescriptors = new Set<unknown>();
 
-/** Puts `change` of a function of `node:fs` in its place. */
+/** Replaces a function of `node:fs` with its wrapped version. */
 function replace(
   name: 'open' | 'close' | 'write' | 'fsync' | 'fdatasync',
   change: (call: Call) => Call,
@@ -21,7 +20,7 @@ function replace(
   Object.assign(fs, { [name]: change(call) });
 }
 
-/** The same words, with another callback at their end. */
+/** Returns `args` with the trailing callback wrapped. */
 function withLast(words: readonly unknown[], change: (done: Callback) => Callback): unknown[] {
   return [...words.slice(0, -1), change(words.at(-1) as Callback)];
 }

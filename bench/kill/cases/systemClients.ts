@@ -5,7 +5,6 @@ import { encodeCommand } from '../../cluster/respLoad.js';
 import { EtcdClient } from './etcdClient.js';
 import type { SystemClient } from './killCase.js';
 
-/** A server that answers nothing for so long is not waited for, ms. */
 const answerMsMax = 5_000;
 
 export const redisClient: SystemClient = {
@@ -18,7 +17,7 @@ export const redisClient: SystemClient = {
     }
   },
   async ignoreAnswers(port, keys) {
-    // Nobody listens for data: Node reads a few kilobytes ahead, and then no more.
+    // Without a data listener, Node stops reading after a few kilobytes.
     const socket = connect({ host: '127.0.0.1', port });
     socket.on('error', () => {});
     for (const key of keys) socket.write(encodeCommand('GET', key));

@@ -1,4 +1,6 @@
-/** A cluster whose members change: each server is a process, started as a user would start it. */
+/**
+ * A raftchart cluster whose membership changes. Each server is started as a user would start it.
+ */
 import { join } from 'node:path';
 import { fetchStatus } from '../../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../../cli/freePorts.js';
@@ -8,24 +10,24 @@ import { spawnRaftchart } from '../../benchProcess.js';
 import { idOf, KillableServers, type ServerNumber } from '../killableServers.js';
 import { foundersCount } from './memberSteps.js';
 
-/** A server that is started listens by then, and one that was removed has ended, ms. */
+/** Timeout for a new server to listen, and for a removed one to exit. */
 const lifeMsMax = 60_000;
 
 export class ChangingCluster extends KillableServers {
   readonly name = 'changing';
-  /** Where the founders hear each other, and native clients: these are told of nobody else. */
+  /** The Raft addresses of the initial members. Native clients are given no others. */
   readonly addresses: readonly string[];
   readonly #folder: string;
   readonly #clientPorts: number[];
   readonly #raftPorts: number[];
-  /** What each was started with, by number: it is started with the same again. */
+  /** Each server's own arguments, by server index, reused when it restarts. */
   readonly #words: string[][] = [];
-  /** Everybody who runs: also those that are not members yet, or not any more. */
+  /** Includes servers that are not members yet, or are being removed. */
   readonly #running = new Set<ServerNumber>();
   #members: readonly ServerNumber[] = [];
   #restart = Promise.resolve();
 
-  /** Servers that are not started yet, on free ports, with data and logs under `folder`. */
+  /** Reserves ports but starts nothing. Data and logs go under `folder`. */
   static async create(folder: string): Promise<ChangingCluster> {
     const ports = await freePorts(foundersCount * 2);
     return new ChangingCluster(folder, ports.slice(foundersCount), ports.slice(0, foundersCount));
@@ -65,7 +67,7 @@ export class ChangingCluster extends KillableServers {
     await restart;
   }
 
-  /** Starts new servers, which wait to be added. */
+  /** Starts new servers, which then wait to be added. */
   async join(count: number): Promise<readonly ServerNumber[]> {
     const known = this.#members.map((member) => this.addressOf(member)).join(',');
     const first = this.#clientPorts.length;
@@ -81,20 +83,21 @@ export class ChangingCluster extends KillableServers {
     return newcomers;
   }
 
-  /** A change is done: these belong to the cluster. */
+  /** Records the membership after a completed change. */
   changed(members: readonly ServerNumber[]): void {
     this.#members = members;
   }
 
-  /** Answers when a server that was removed has ended by itself; rejects otherwise. */
+  /** Resolves when a removed server has exited on its own, with exit code 0. Rejects otherwise. */
   async left(server: ServerNumber): Promise<void> {
-    // Whoever is killed at that moment is started once more, and hears of it then.
+    // A restart in progress adds the server to the set again; it learns of its removal after the
+    // restart.
     this.#running.delete(server);
     await this.#restart;
     this.#running.delete(server);
     const process = this.processOf(server)!;
     const exitCode = await waitFor(
-      `the end of ${idOf(server)}, which was removed`,
+      `the exit of removed server ${idOf(server)}`,
       lifeMsMax,
       () => process.exitStatus,
     );
@@ -117,7 +120,9 @@ export class ChangingCluster extends KillableServers {
     return spawnRaftchart(words, join(this.#folder, `${id}.log`));
   }
 
-  /** Whoever finds nobody to join ends, and is started again: servers are killed meanwhile. */
+  /**
+   * A joining server exits if it reaches no member, which the kills can cause, so it is restarted.
+   */
   async #listens(server: ServerNumber): Promise<void> {
     await waitFor(`${idOf(server)} listening`, lifeMsMax, () => {
       if (this.processOf(server)?.isRunning === false) this.start(server);

@@ -3,13 +3,12 @@ import { giveUntilDone } from '../giveUntilDone.js';
 import { idOf, type ServerNumber } from '../killableServers.js';
 import type { ChangingCluster } from './changingCluster.js';
 
-/** Who comes and who goes, by number. */
 export interface MemberChange {
   readonly joining: readonly ServerNumber[];
   readonly leaving: ServerNumber | undefined;
 }
 
-/** What is typed after `raftchart`. */
+/** Returns the arguments of the `raftchart member` command for a change. */
 export function memberWords(
   { joining, leaving }: MemberChange,
   addressOf: (server: ServerNumber) => string,
@@ -20,7 +19,7 @@ export function memberWords(
   return ['member', 'replace', idOf(leaving), newcomers];
 }
 
-/** As {@link giveUntilDone} has it. */
+/** Runs `raftchart member` until it succeeds, and returns the errors of the failed attempts. */
 export function changeMembers(
   cluster: ChangingCluster,
   change: MemberChange,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { type MemberRound, memberLine, membersSummary, verifyMemberGaps } from './memberRounds.js';
 
-/** A change from 0 to 1,000 ms, with the only gap in its middle. */
+/** Returns a change that lasts from 0 to 1,000 ms. */
 function round(change: Partial<MemberRound>): MemberRound {
   const names = { command: 'member remove s1', size: 2, tookLeader: false, withKills: false };
   return { ...names, beganMs: 0, endedMs: 1_000, refusals: [], stallMs: 0, ...change };
@@ -13,29 +13,28 @@ function acknowledgedBeside(gapMs: number): number[] {
 }
 
 describe('a change of members', () => {
-  it('may keep clients waiting for longer where it removes the leader', () => {
+  it('may cause a longer gap if it removes the leader', () => {
     const rounds = [round({}), round({ tookLeader: true, command: 'member remove s2' })];
     expect(verifyMemberGaps(rounds, acknowledgedBeside(90), 0)).toEqual([]);
     expect(verifyMemberGaps(rounds, acknowledgedBeside(100), 0)).toEqual([
-      '"member remove s1": a gap of 100 ms beyond 0 ms that are the machine\'s; ' +
-        'below 100 are allowed',
+      '"member remove s1": a gap of 100 ms beyond 0 ms of machine noise; it must be below 100',
     ]);
     expect(verifyMemberGaps(rounds, acknowledgedBeside(500), 0)).toHaveLength(2);
   });
 
-  it('is not blamed for a machine that is busy all the time, or stalls', () => {
+  it('is not blamed for machine noise or stalls of the load', () => {
     expect(verifyMemberGaps([round({ stallMs: 40 })], acknowledgedBeside(130), 0)).toEqual([]);
     expect(verifyMemberGaps([round({})], acknowledgedBeside(130), 20)).toEqual([]);
   });
 
-  it('is only measured while servers are killed', () => {
+  it('has no gap limit while servers are killed', () => {
     expect(verifyMemberGaps([round({ withKills: true })], acknowledgedBeside(600), 0)).toEqual([]);
   });
 
-  it('is a line, with how often it was refused', () => {
+  it('is reported with its retries', () => {
     const refusals = ['s4 does not answer', 's4 does not answer'];
     expect(memberLine(round({ refusals, tookLeader: true }), acknowledgedBeside(120))).toMatch(
-      /^member remove s1 \(leader\) +2 members +1\.00 s +gap +120 ms .* refused 2 times$/u,
+      /^member remove s1 \(leader\) +2 members +1\.00 s +gap +120 ms .* retried 2 times$/u,
     );
     expect(membersSummary([round({ refusals })], acknowledgedBeside(120))).toContain(
       '  2 times: s4 does not answer',

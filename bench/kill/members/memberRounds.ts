@@ -1,35 +1,37 @@
-/** What each change of members was like for clients, and whether that is good enough. */
+/**
+ * Reports how each membership change affected clients, and checks the gaps against their limits.
+ */
 import { tableLines } from '../../table.js';
 import { gapMs, longestGap } from '../gaps.js';
 
-/** A change that is done. Times are those of the history, ms. */
+/** A completed change. Times are on the history's clock. */
 export interface MemberRound {
-  /** As it was typed. */
+  /** The command line, without addresses. */
   readonly command: string;
-  /** How many members there were when it was done. */
+  /** Number of members after the change. */
   readonly size: number;
   readonly tookLeader: boolean;
-  /** Whether servers were killed meanwhile. */
+  /** Whether servers were killed during the change. */
   readonly withKills: boolean;
   readonly beganMs: number;
-  /** When the command was done, and whoever was removed had ended. */
+  /** When the command had succeeded and the removed server had exited. */
   readonly endedMs: number;
-  /** Why the command had to be given again. */
+  /** The errors of the failed attempts. */
   readonly refusals: readonly string[];
-  /** The longest stall of the event loop that makes the load, ms. */
+  /** The load generator's longest event-loop stall. */
   readonly stallMs: number;
 }
 
 /**
- * Without kills, clients may wait for an acknowledgement for less than this, ms, beyond what the
- * machine is to blame for.
+ * Gap limits for changes without kills, by the role of the removed server, after subtracting
+ * machine noise.
  */
 export const gapMsMax = { leader: 500, follower: 100 } as const;
 
-/** So many times the longest gap at rest can be the machine's during a change. */
+/** Machine noise during a change may reach this multiple of the longest gap before any change. */
 const quietShare = 3;
 
-/** A line for a change that is done. */
+/** Formats a completed change. */
 export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]): string {
   const { command, size, tookLeader, beganMs, endedMs, refusals, stallMs } = round;
   return [
@@ -38,11 +40,11 @@ export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]
     `${((endedMs - beganMs) / 1_000).toFixed(2).padStart(5)} s`,
     `gap ${gapOf(round, acknowledgedMs).toFixed(0).padStart(5)} ms`,
     `stall ${stallMs.toFixed(0).padStart(3)} ms`,
-    ...(refusals.length === 0 ? [] : [`refused ${refusals.length} times`]),
+    ...(refusals.length === 0 ? [] : [`retried ${refusals.length} times`]),
   ].join('  ');
 }
 
-/** The longest gaps, and why changes were refused. */
+/** Formats the longest gaps, and the errors that caused retries. */
 export function membersSummary(
   rounds: readonly MemberRound[],
   acknowledgedMs: readonly number[],
@@ -51,7 +53,7 @@ export function membersSummary(
     [true, false].map((tookLeader) => {
       const of = rounds.filter((r) => r.withKills === withKills && r.tookLeader === tookLeader);
       const longest = Math.max(0, ...of.map((round) => gapOf(round, acknowledgedMs)));
-      const what = `${tookLeader ? 'the leader' : 'a follower or nobody'} was removed`;
+      const what = `${tookLeader ? 'the leader' : 'a follower or no server'} was removed`;
       return [what, withKills ? 'yes' : 'no', String(of.length), longest.toFixed(0)];
     }),
   );
@@ -61,15 +63,15 @@ export function membersSummary(
   }
   return [
     ...tableLines(['change', 'kills', 'times', 'longest gap, ms'], rows),
-    ...(refusals.size === 0 ? [] : ['', 'Changes were refused, and then done:']),
+    ...(refusals.size === 0 ? [] : ['', 'Errors that were retried:']),
     ...[...refusals].map(([reason, times]) => `  ${times} times: ${reason}`),
   ];
 }
 
 /**
- * A line for each change that kept clients waiting for too long, though nobody was killed. Some of
- * a gap is the machine's: as much as the load itself stalled, or a few times the longest gap while
- * nothing changed (`quietMs`), since a change brings processes that compete with the others.
+ * Returns a line for each change without kills whose gap is too long. Machine noise is subtracted
+ * first: the larger of the load's own stall and a multiple of `baselineGapMs`, since a change
+ * starts processes that compete for CPU.
  */
 export function verifyMemberGaps(
   rounds: readonly MemberRound[],
@@ -81,9 +83,9 @@ export function verifyMemberGaps(
     const ms = gapOf(round, acknowledgedMs) - machineMs;
     const msMax = gapMsMax[round.tookLeader ? 'leader' : 'follower'];
     if (round.withKills || ms < msMax) return [];
-    const beyond = `beyond ${machineMs.toFixed(0)} ms that are the machine's`;
+    const beyond = `beyond ${machineMs.toFixed(0)} ms of machine noise`;
     return [
-      `"${round.command}": a gap of ${ms.toFixed(0)} ms ${beyond}; below ${msMax} are allowed`,
+      `"${round.command}": a gap of ${ms.toFixed(0)} ms ${beyond}; it must be below ${msMax}`,
     ];
   });
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { foundersCount, memberStep, stepsPerCycle } from './memberSteps.js';
 
-/** How many members there are after each step of the first cycle. */
+/** Returns the number of members after each step of the first cycle. */
 function sizes(): number[] {
   let size = foundersCount;
   return Array.from({ length: stepsPerCycle }, (_, i) => {
@@ -16,7 +16,7 @@ describe('the changes of members', () => {
     expect(sizes()).toEqual([3, 3, 3, 2, 1, 3, 5, 4, 3]);
   });
 
-  it('remove the leader each second time, and somebody else at the same place later', () => {
+  it('alternate between removing the leader and a follower, and swap in the next cycle', () => {
     const [first, second] = [0, stepsPerCycle].map((from) =>
       Array.from({ length: stepsPerCycle }, (_, i) => memberStep(from + i).leaving),
     );

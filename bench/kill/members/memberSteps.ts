@@ -1,29 +1,30 @@
-/** The changes of members that the test makes, one after another. */
+/** The sequence of membership changes that the kill test makes, and the commands that make them. */
 
 export interface MemberStep {
-  /** How many servers come. */
+  /** Number of servers to add. */
   readonly joining: number;
-  /** Who goes, if anybody does. */
+  /** The role of the server to remove, if any. */
   readonly leaving?: 'leader' | 'follower';
 }
 
 type Kind = 'replace' | 'remove' | 'add';
 
-/** How many members a cluster has before the first step, and after each cycle. */
+/** Number of members before the first step and after each cycle. */
 export const foundersCount = 3;
 
-/** Three members are replaced one after another; then there are 1, 3, 5 and 3 again. */
+/** Replaces three members one by one, then goes through 1, 3, 5 and 3 members. */
 const cycle: readonly Kind[] = [
   ...(['replace', 'replace', 'replace'] as const),
   ...(['remove', 'remove', 'add', 'add', 'remove', 'remove'] as const),
 ];
 
-/** How many steps make a cycle. */
 export const stepsPerCycle = cycle.length;
 
 const joining: Readonly<Record<Kind, number>> = { replace: 1, remove: 0, add: 2 };
 
-/** A step by its number from 0. The leader goes first, then a follower, and so on in turn. */
+/**
+ * Returns the step with this index, from 0. Removals alternate between the leader and a follower.
+ */
 export function memberStep(number: number): MemberStep {
   const kindOf = (i: number): Kind => cycle[i % cycle.length]!;
   const kind = kindOf(number);

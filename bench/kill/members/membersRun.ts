@@ -1,4 +1,7 @@
-/** Changes members again and again under load: first in peace, then while servers are killed. */
+/**
+ * Scenario that changes the membership repeatedly under load: first without faults, then with
+ * kills.
+ */
 import { mkdirSync } from 'node:fs';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { addAppenders } from '../appending/addAppenders.js';
@@ -18,11 +21,11 @@ import { changeMembers, memberWords } from './memberCommand.js';
 import { type MemberRound, memberLine, membersSummary, verifyMemberGaps } from './memberRounds.js';
 import { memberStep, stepsPerCycle } from './memberSteps.js';
 
-/** How long all is well before the first change, ms: until processes are warm, and then. */
+/** Before the first change, the processes warm up, and then the baseline gap is measured. */
 const warmUpMs = 2_000;
 const quietMs = 5_000;
 
-/** So long every client may wait for an acknowledgement when nothing happens, ms. */
+/** Timeout for a client's acknowledgement while no fault is active. */
 const answeredMsMax = 30_000;
 
 interface Site {
@@ -34,15 +37,14 @@ interface Site {
   readonly print: Print;
 }
 
-/** All changes, and a line for each promise that was broken meanwhile. */
 interface Changed {
-  /** The longest gap while nothing changed, ms. */
+  /** The longest gap before the first change. */
   readonly quietGapMs: number;
   readonly rounds: readonly MemberRound[];
   readonly broken: readonly string[];
 }
 
-/** Answers the lines of the promises that were broken; data and logs are under `folder`. */
+/** Returns a line for each violated guarantee. Data and logs go under `folder`. */
 export async function membersRun(
   options: KillOptions,
   folder: string,
@@ -75,7 +77,7 @@ export async function membersRun(
   });
 }
 
-/** One cycle of changes in peace, and as many as there is time for under kills. */
+/** Runs one cycle of changes without kills, then changes with kills until the time is up. */
 async function changeAll(site: Site, options: KillOptions): Promise<Changed> {
   const { cluster, history, print } = site;
   const rounds: MemberRound[] = [];
@@ -100,7 +102,7 @@ async function changeAll(site: Site, options: KillOptions): Promise<Changed> {
   return { quietGapMs, rounds, broken: await silentLines(site) };
 }
 
-/** The longest gap while nothing happens, ms. */
+/** Measures the longest gap of the undisturbed cluster, in ms. */
 async function quietGap({ acknowledgedMs }: History): Promise<number> {
   await sleep(warmUpMs);
   const fromMs = performance.now();
@@ -108,7 +110,7 @@ async function quietGap({ acknowledgedMs }: History): Promise<number> {
   return gapMs(longestGap(acknowledgedMs, fromMs, performance.now()));
 }
 
-/** Makes a change, and sees whoever is removed end. */
+/** Makes one change, and waits for the removed server to exit. */
 async function change(site: Site, number: number): Promise<Omit<MemberRound, 'withKills'>> {
   const { cluster, folder, watch } = site;
   const step = memberStep(number);
@@ -133,13 +135,13 @@ async function change(site: Site, number: number): Promise<Omit<MemberRound, 'wi
   };
 }
 
-/** A line where some clients have no acknowledgement though nothing happens any more. */
+/** Returns a violation if a client gets no acknowledgement after the faults have stopped. */
 async function silentLines({ workers, history }: Site): Promise<readonly string[]> {
   const fromMs = performance.now();
   const silent = () => workers.names.filter((name) => history.lastMsOf(name) <= fromMs);
   const all = waitFor('', answeredMsMax, () => (silent().length === 0 ? true : undefined));
   return all.then(
     () => [],
-    () => [`every client finds the cluster: broken: no answer to ${silent().join(', ')}`],
+    () => [`every client finds the cluster: violated: no response to ${silent().join(', ')}`],
   );
 }

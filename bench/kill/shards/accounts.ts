@@ -1,6 +1,6 @@
 /**
- * Accounts in slots of all groups, between which money is sent by transactions: whatever happens to
- * processes and slots, every read of all of them finds the same sum.
+ * The bank workload: transactions transfer money between accounts in all groups, and every read of
+ * all accounts must find the same total.
  */
 import type { Redis } from 'ioredis';
 import { sleep } from '../../../cli/polling.js';
@@ -36,18 +36,18 @@ export class Accounts {
     );
   }
 
-  /** Answers when each client has its last answer. */
+  /** Resolves when every client has its last response. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#working);
   }
 
-  /** What was done, in one line. */
+  /** A one-line count of the transfers and reads. */
   get summary(): string {
     return `${this.#sent} transfers between accounts, ${this.#reads} reads of all of them`;
   }
 
-  /** A line if a read has found another sum. */
+  /** A violation if any read found a wrong total. */
   get broken(): readonly string[] {
     return this.#wrong.length === 0 ? [] : [brokenLine('all or nothing', this.#wrong)];
   }
@@ -67,7 +67,7 @@ export class Accounts {
           await sleep(this.#pauseMs);
         }
       } catch {
-        // Whether it was done is not known, or it was not: another process may do better.
+        // The operation failed or its outcome is unknown: reconnect, possibly to another server.
       } finally {
         redis.disconnect();
       }

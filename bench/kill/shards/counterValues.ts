@@ -2,10 +2,9 @@
 import { Redis } from 'ioredis';
 import { counterKeys } from './slotCounters.js';
 
-/** So many are asked for at a time. */
 const atOnce = 1_024;
 
-/** The values of all counters, by slot; 0 where nothing was counted. */
+/** Reads all counters through one server, by slot. A missing key counts as 0. */
 export async function counterValues(port: number): Promise<readonly number[]> {
   const client = new Redis({ port, host: '127.0.0.1', retryStrategy: null });
   client.on('error', () => {});

@@ -6,22 +6,23 @@ import { connectRedis, failedType } from '../appending/redisAppender.js';
 import { killPurposes } from '../killPurposes.js';
 import { type Counted, counterKeys, type SlotCounters } from './slotCounters.js';
 
-/** A server that has not answered by then is left, ms. */
+/** After this time, the client reconnects, possibly to another server. */
 const answerMsMax = 10_000;
 const retryMs = 10;
 
 export interface CountingOptions {
-  /** Where the servers take clients. */
+  /** The client ports of the servers. */
   readonly ports: readonly number[];
   readonly counters: SlotCounters;
   readonly clients: number;
   readonly seed: number;
-  /** How long each client waits after an answer, ms. */
+  /** Delay between a response and the client's next request. */
   readonly pauseMs: number;
-  /** Called with each answer that counts. */
+  /** Called for each acknowledged increment. */
   readonly counted: () => void;
 }
 
+/** Clients that are not cluster-aware and increment random counters through random servers. */
 export class Counting {
   readonly #options: CountingOptions;
   readonly #working: readonly Promise<void>[];
@@ -32,7 +33,7 @@ export class Counting {
     this.#working = Array.from({ length: options.clients }, (_, client) => this.#work(client));
   }
 
-  /** Answers when each client has its last answer. */
+  /** Resolves when every client has its last response. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#working);
@@ -49,7 +50,7 @@ export class Counting {
     }
   }
 
-  /** Counts until something is not done: then another server may do better. */
+  /** Increments counters until a request fails. */
   async #count(client: number, number: number, incr: (key: string) => Promise<number>) {
     const { counters, seed, pauseMs, counted } = this.#options;
     for (let count = 0; !this.#isStopped; count++) {

@@ -1,4 +1,6 @@
-/** Moves slots between groups without a pause, under load, while processes are killed. */
+/**
+ * Scenario that moves slots between groups continuously, under load and while processes are killed.
+ */
 import { mkdirSync } from 'node:fs';
 import { waitFor } from '../../../cli/polling.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
@@ -19,14 +21,14 @@ import { SlotCounters } from './slotCounters.js';
 
 const groups = 3;
 const clients = 64;
-/** At most so many slots are moved by one command. */
+/** Maximum number of slots per move. */
 const slotsMax = 4_096;
-/** So long every client may wait for an acknowledgement at first, ms. */
+/** Timeout for the first acknowledgement, and for fetching the plan. */
 const answeredMsMax = 30_000;
-/** What a move is refused with whose slots are there, and not only planned to be. */
+/** The error of `shards move` if the slots have already arrived at the destination group. */
 const arrived = /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in \S+ already$/u;
 
-/** Answers the lines of the promises that were broken; data and logs are under `folder`. */
+/** Returns a line for each violated guarantee. Data and logs go under `folder`. */
 export async function shardsRun(
   options: KillOptions,
   folder: string,
@@ -52,7 +54,7 @@ export async function shardsRun(
     const { done, notDone, unknown } = counters.counts;
     print(`${done} acknowledged, ${notDone} not done, ${unknown} unknown`);
     print(accounts.summary);
-    // The process that was killed last may not listen yet.
+    // The process that was killed last may not be listening yet.
     await cluster.caughtUp();
     const broken = [...accounts.broken];
     for (const port of ports) broken.push(...counters.verify(await counterValues(port)));
@@ -60,7 +62,7 @@ export async function shardsRun(
   });
 }
 
-/** Moves some slots after others until the time is over; each move has to end. */
+/** Moves random slot ranges until the time is up. Throws if a move does not complete. */
 async function moveAll(
   cluster: KillCluster,
   { seed, changeSeconds }: KillOptions,
@@ -81,7 +83,7 @@ async function moveAll(
       slots += move.last - move.first + 1;
       const nowMs = performance.now();
       const gap = gapMs(longestGap(acknowledgedMs, fromMs, nowMs));
-      const again = refusals.length === 0 ? '' : `  refused ${refusals.length} times`;
+      const again = refusals.length === 0 ? '' : `  retried ${refusals.length} times`;
       const took = `${((nowMs - fromMs) / 1_000).toFixed(2).padStart(6)} s`;
       print(`${words.join(' ').padEnd(36)}${took}  gap ${gap.toFixed(0).padStart(5)} ms${again}`);
     }
@@ -91,7 +93,7 @@ async function moveAll(
   print(`${killer.kills} kills; ${slots} slots were moved`);
 }
 
-/** Slots in a row, and a group that does not have the first of them. */
+/** Picks a random slot range, and a destination group that does not own its first slot. */
 async function moveAt(cluster: KillCluster, seed: number, number: number) {
   const drawn = (what: number) => draw(seed, killPurposes.slots, number, what);
   const first = drawn(0) % slotCount;
@@ -100,7 +102,10 @@ async function moveAt(cluster: KillCluster, seed: number, number: number) {
   return { first, last, group: others[drawn(2) % others.length]! };
 }
 
-/** The names of the groups that are not to have a slot, as the first server says that answers. */
+/**
+ * Returns the groups to which the plan does not assign `slot`, according to the first server that
+ * responds.
+ */
 async function groupsWithout(cluster: KillCluster, slot: number): Promise<string[] | undefined> {
   for (const port of cluster.clientPorts) {
     const plan = await groupsAt(port).catch(() => undefined);

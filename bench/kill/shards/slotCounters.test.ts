@@ -9,7 +9,7 @@ it('there is a counter in each slot', () => {
   expect(slots).toEqual(counterKeys.map((_, slot) => slot));
 });
 
-it('an acknowledged count is there, one without an answer may be, and no other is', () => {
+it('an acknowledged increment must count, an unknown one may, and a rejected one must not', () => {
   const counters = new SlotCounters();
   counters.count(5, { type: 'done', value: 1 });
   counters.count(5, { type: 'unknown' });
@@ -18,18 +18,16 @@ it('an acknowledged count is there, one without an answer may be, and no other i
   expect(counters.verify(zeros.with(5, 1))).toEqual([]);
   expect(counters.verify(zeros.with(5, 2))).toEqual([]);
   const [lost, ...others] = counters.verify(zeros);
-  expect(lost).toMatch(
-    /^every counter is exact: broken 1 times: .* is 0, and 1 to 2 were counted$/u,
-  );
+  expect(lost).toMatch(/^every counter is exact: violated 1 times: .* is 0; expected 1 to 2$/u);
   expect(others).toEqual([]);
   expect(counters.verify(zeros.with(5, 3))).toHaveLength(1);
   expect(counters.verify(zeros.with(6, 1).with(5, 1))).toHaveLength(1);
 });
 
-it('no value is answered twice', () => {
+it('no value may be returned twice', () => {
   const counters = new SlotCounters();
   for (const slot of [7, 7]) counters.count(slot, { type: 'done', value: 1 });
   expect(counters.verify(zeros.with(7, 1))).toEqual([
-    `each value is answered once: broken 1 times: ${counterKeys[7]} = 1`,
+    `each value is returned once: violated 1 times: ${counterKeys[7]} = 1`,
   ]);
 });

@@ -1,16 +1,16 @@
 /**
- * A counter in each slot of the keyspace, and what clients were told of it: every INCR that was
- * acknowledged counts once, one without an answer at most once, and no other at all.
+ * The counter workload: clients increment one counter per slot. An acknowledged INCR must count
+ * exactly once, one with unknown outcome at most once, and a rejected one never.
  */
 import { keySlot, slotCount } from '../../../services/kv/store/keySlot.js';
 import { brokenLine } from '../brokenLine.js';
 
-/** What came of an INCR; *done* with the value that it was answered. */
+/** The outcome of an INCR, with the returned value if it was acknowledged. */
 export type Counted =
   | { readonly type: 'done'; readonly value: number }
   | { readonly type: 'notDone' | 'unknown' };
 
-/** A key for each slot, by slot. */
+/** One key per slot, indexed by slot. */
 export const counterKeys: readonly string[] = (() => {
   const keys: string[] = [];
   let found = 0;
@@ -26,10 +26,10 @@ export const counterKeys: readonly string[] = (() => {
 })();
 
 export class SlotCounters {
-  /** The values that were answered, by slot. */
+  /** The values that INCR returned, by slot. */
   readonly #answered: Set<number>[] = counterKeys.map(() => new Set());
   readonly #unknown = new Uint32Array(slotCount);
-  /** Answers that two clients got, or one twice. */
+  /** Values that INCR returned more than once. */
   readonly #twice: string[] = [];
   readonly counts = { done: 0, notDone: 0, unknown: 0 };
 
@@ -42,17 +42,17 @@ export class SlotCounters {
     answered.add(counted.value);
   }
 
-  /** A line for each promise that the last values break, which are those of all slots, in order. */
+  /** Checks the final `values`, indexed by slot, and returns a line for each violated guarantee. */
   verify(values: readonly number[]): readonly string[] {
     const wrong = values.flatMap((value, slot) => {
       const least = this.#answered[slot]!.size;
       const most = least + this.#unknown[slot]!;
       if (least <= value && value <= most) return [];
-      return [`${counterKeys[slot]} is ${value}, and ${least} to ${most} were counted`];
+      return [`${counterKeys[slot]} is ${value}; expected ${least} to ${most}`];
     });
     return [
       ...(wrong.length === 0 ? [] : [brokenLine('every counter is exact', wrong)]),
-      ...(this.#twice.length === 0 ? [] : [brokenLine('each value is answered once', this.#twice)]),
+      ...(this.#twice.length === 0 ? [] : [brokenLine('each value is returned once', this.#twice)]),
     ];
   }
 }

@@ -21,8 +21,8 @@ afterEach(() => place.remove());
 
 const foldersOf = (number: number) => planOfGroup(plan, number).servers.map(({ folder }) => folder);
 
-describe('further groups', () => {
-  it('are founded once, and found again', async () => {
+describe('additional groups', () => {
+  it('are bootstrapped once, and detected afterwards', async () => {
     expect(await groupsIn(plan)).toBe(1);
     expect(await foundGroups(plan, 3)).toEqual([]);
     expect(await groupsIn(plan)).toBe(3);
@@ -31,14 +31,14 @@ describe('further groups', () => {
     expect(() => groupCount(3, 2)).toThrow(/has 3 groups, not 2; .*"raftchart shards remove"/u);
   });
 
-  it('are founded to the end after an interruption', async () => {
+  it('are completed after an interrupted bootstrap', async () => {
     await foundGroups(plan, 2);
     for (const folder of foldersOf(2).slice(1)) rmSync(folder, { recursive: true });
     expect(await foundGroups(plan, 2)).toEqual([]);
     expect(await foundGroups(plan, 2)).toEqual([]);
   });
 
-  it('are not founded again where they have run, and keep nobody from starting', async () => {
+  it('are not bootstrapped again after they have run, and do not prevent a start', async () => {
     await foundGroups(plan, 2);
     const [first, ...others] = foldersOf(2);
     const store = directoryStore(first!);

@@ -1,7 +1,6 @@
 /**
- * Founds the further groups of a cluster whose processes have servers of several. As with the first
- * group, that is done once: a folder that is empty while others are in use has been wiped, and
- * stays away.
+ * Bootstraps the additional groups of a local cluster. As with the first group, this happens once:
+ * a folder that is empty while the others have been used was wiped, and is not bootstrapped again.
  */
 import { promisify } from 'node:util';
 import { surveyFolder } from '../../../actors/membership/survey.js';
@@ -13,14 +12,14 @@ import type { ClusterPlan, PlannedServer } from '../clusterPlan.js';
 import { emptyServers, foundAll } from '../foundCluster.js';
 import { groupPort } from './groupPorts.js';
 
-/** How many groups a cluster has: as many as any of its folders, and at least the first. */
+/** Returns the highest group number in any server's folder, and at least 1. */
 export async function groupsIn({ servers }: ClusterPlan): Promise<number> {
   const found = servers.map(({ folder }) => promisify(inspectGroups)(folder).catch(refuse));
   const numbers = (await Promise.all(found)).flat().map(({ number }) => number);
   return Math.max(1, ...numbers);
 }
 
-/** A cluster as it is in one of its groups. */
+/** Returns the plan of one group, with that group's name, ports and folders. */
 export function planOfGroup(
   { cluster, folder, servers }: ClusterPlan,
   number: number,
@@ -37,8 +36,8 @@ export function planOfGroup(
 }
 
 /**
- * Founds those that are not there, and answers what to tell of those that lack data. One without a
- * majority keeps nobody from starting the others. Rejects with a {@link Refusal}.
+ * Bootstraps the missing groups, and returns a warning for each group with lost data. A group
+ * without a majority does not prevent the others from starting. Rejects with a {@link Refusal}.
  */
 export async function foundGroups(plan: ClusterPlan, count: number): Promise<readonly string[]> {
   const lines: string[] = [];
@@ -55,17 +54,20 @@ export async function foundGroups(plan: ClusterPlan, count: number): Promise<rea
   return lines;
 }
 
-/** Whether it was founded, and has never run: somebody has interrupted that. */
+/** Returns whether the server was bootstrapped but never ran, as after an interrupted bootstrap. */
 async function isUntouched({ folder }: PlannedServer): Promise<boolean> {
   const survey = await promisify(surveyFolder)(nodeDisk(folder)).catch(refuse);
   return survey?.last.index === 1 && survey.currentTerm === 1;
 }
 
-/** As many groups as a person wants, or as there are; never fewer than there are. */
+/**
+ * Returns the requested number of groups, by default the existing one. Throws if fewer are
+ * requested than exist.
+ */
 export function groupCount(there: number, wanted: number | undefined): number {
   if (wanted === undefined || wanted >= there) return wanted ?? there;
   const remedy =
-    `to have fewer, start all, give the last one's keys to the others with "raftchart shards ` +
-    `remove", and then remove its folders, groups/${there}`;
+    'to have fewer, start all of them, move the keys of the last one to the others with ' +
+    `"raftchart shards remove", and then remove its folders, groups/${there}`;
   throw new Refusal(`this cluster has ${there} groups, not ${wanted}; ${remedy}`);
 }

@@ -1,7 +1,4 @@
-/**
- * Where the servers of further groups hear each other: a process that has servers of several groups
- * uses the port of the first one, and for each further group another port above it.
- */
+/** Derives the Raft ports of additional groups from the port of the first group. */
 import type { Address } from '../../../actors/transport/address.js';
 import { parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -9,19 +6,19 @@ import { addressText } from '../../optionValues.js';
 import { Refusal } from '../../refusal.js';
 
 /**
- * The port of `main/2` lies so far above that of `main`, that of `main/3` twice as far: the servers
- * of `start`, nine at most, have one port after the other.
+ * Distance between the ports of consecutive groups. The up to nine servers of `start` use the ports
+ * in between.
  */
 export const groupPortOffset = 10;
 
 const portMax = 65_535;
 
-/** The port of the group with this number, from 1 on. */
+/** Returns the port of a group. Groups are numbered from 1. */
 export function groupPort(port: number, number: number): number {
   return port + (number - 1) * groupPortOffset;
 }
 
-/** The address of a server in the group with this number. Throws a {@link Refusal}. */
+/** Returns a server's address in a group. Throws a {@link Refusal} if the port is out of range. */
 export function groupAddress(address: Address, number: number): Address {
   const port = groupPort(address.port, number);
   if (port <= portMax) return { ...address, port };
@@ -29,7 +26,7 @@ export function groupAddress(address: Address, number: number): Address {
   throw new Refusal(`${addressText(address)} leaves no room for group ${number}: ${why}`);
 }
 
-/** The same of all servers. */
+/** Applies {@link groupAddress} to all servers. */
 export function groupAddresses(
   servers: Readonly<Record<ServerId, string>>,
   number: number,
@@ -41,7 +38,7 @@ export function groupAddresses(
   return Object.fromEntries(entries);
 }
 
-/** Throws a {@link Refusal} where a server would need an address that another one has. */
+/** Throws a {@link Refusal} if two servers would have the same address in any groups. */
 export function assertApart(servers: Readonly<Record<ServerId, string>>, groups: number): void {
   const taken = new Map<string, string>();
   for (let number = 1; number <= groups; number++) {
@@ -49,7 +46,7 @@ export function assertApart(servers: Readonly<Record<ServerId, string>>, groups:
       const other = taken.get(address);
       taken.set(address, id);
       if (other === undefined || other === id) continue;
-      const why = `each further group needs a port ${groupPortOffset} above the one before`;
+      const why = `each additional group uses a port ${groupPortOffset} above the previous one`;
       throw new Refusal(`${address} would be the address of ${other} and ${id}: ${why}`);
     }
   }

@@ -1,6 +1,6 @@
 /**
- * The groups of which the processes that are asked have servers, for commands about servers: what
- * is said of a server holds for it in each of them.
+ * Selects the groups to which a membership command applies: by default, all that the processes
+ * host.
  */
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -8,15 +8,17 @@ import { groupNumber } from '../../../services/kv/hosting/groupName.js';
 import { answersOf, refusalAmong, type ServersOptions } from '../serverAnswer.js';
 import { groupAddresses } from './groupPorts.js';
 
-/** A server that is slower says nothing of use here, ms. */
 const answerMs = 2_000;
 
 export interface GroupOptions extends ServersOptions {
-  /** One group; without it, all that these processes serve. */
+  /** Default: all groups that the processes host. */
   readonly group?: string;
 }
 
-/** By their names; undefined is the only one. Rejects with a `Refusal` where nobody answers. */
+/**
+ * Returns the group names, or `[undefined]` for an unsharded cluster. Rejects with a `Refusal` if
+ * no server responds.
+ */
 export async function groupsOf(options: GroupOptions): Promise<readonly (string | undefined)[]> {
   if (options.group !== undefined) return [options.group];
   const answers = await answersOf(options, answerMs);
@@ -26,7 +28,7 @@ export async function groupsOf(options: GroupOptions): Promise<readonly (string 
   throw refusalAmong(answers)!;
 }
 
-/** What a change of the first group means in another one, whose servers have ports of their own. */
+/** Translates a change of the first group to the ports of `group`. */
 export function changeIn(group: string | undefined, change: MembersChange): MembersChange {
   const number = groupNumber(group ?? '');
   const there = (servers: Readonly<Record<ServerId, string>> | undefined) =>

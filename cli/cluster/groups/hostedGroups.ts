@@ -14,12 +14,15 @@ interface FirstServer {
   readonly id: ServerId;
   readonly cluster: string;
   readonly data: string;
-  /** The addresses of the first group; without them, its folder says them, and so do the others. */
+  /** The addresses of the first group. Default: those stored in each group's folder. */
   readonly servers?: Readonly<Record<ServerId, string>> | undefined;
   readonly listen?: Address | undefined;
 }
 
-/** Rejects with a {@link Refusal} where one of them is another server's. */
+/**
+ * Returns the additional groups in the data folder. Rejects with a {@link Refusal} if one belongs
+ * to another server.
+ */
 export async function hostedGroups({
   id,
   cluster,

@@ -1,7 +1,7 @@
 /**
- * How a new server comes to a cluster that runs: it asks who belongs to it, prepares its empty
- * folder, and waits until somebody adds it. What would keep it out is said before anything is
- * written.
+ * Prepares a new server to join a running cluster: fetches the membership, checks that the id and
+ * address are free, and only then initializes the empty folder. An operator adds the server
+ * afterwards.
  */
 import { promisify } from 'node:util';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
@@ -26,20 +26,19 @@ export interface JoinOptions extends ProtectionOptions {
   readonly id: ServerId;
   readonly cluster: string;
   readonly data: string;
-  /** Where servers of the cluster hear each other. */
+  /** Raft addresses of servers in the cluster. */
   readonly join: readonly Address[];
-  /** Where they will reach this one. */
+  /** The address that this server advertises. */
   readonly address: string;
   readonly password?: string | undefined;
 }
 
-/** Nobody needs so long to answer from its own log, ms. */
 const answerMsMax = 10_000;
 const retryMs = 50;
 
 /**
- * Prepares an empty folder, also for the further groups of which the same processes have servers.
- * Rejects with a {@link Refusal}, and has changed nothing then.
+ * Initializes an empty folder, including the additional groups that the same processes host.
+ * Rejects with a {@link Refusal}, without changing anything, if the server cannot join.
  */
 export async function join(options: JoinOptions): Promise<void> {
   const { report, plan } = await asked(options);
@@ -53,13 +52,13 @@ export async function join(options: JoinOptions): Promise<void> {
     const flaw = flawAmong(reports[i]!, one);
     if (flaw !== undefined) throw new Refusal(flaw);
   }
-  // The first group last: where it is there, nothing is missing.
+  // The first group is written last, so its presence implies that the others are complete.
   for (const { id, cluster, data } of all.toReversed()) {
     await joinServer({ id, cluster, store: walStore({ disk: nodeDisk(data) }) }).catch(refuse);
   }
 }
 
-/** The numbers of the groups that a member of the first one serves, too, at the port for them. */
+/** Returns the numbers of the additional groups that the first group's processes also host. */
 function sharedGroups(
   { members }: MembersReport,
   plan: ShardConfiguration | undefined,
@@ -75,7 +74,7 @@ function sharedGroups(
   return new Set(shared);
 }
 
-/** The same server in another group. */
+/** Returns the same server's options for another group. */
 function inGroup(options: JoinOptions, number: number): JoinOptions {
   const { cluster, data, join: servers, address } = options;
   return {
@@ -87,14 +86,14 @@ function inGroup(options: JoinOptions, number: number): JoinOptions {
   };
 }
 
-/** Why the cluster would not take it. */
+/** Returns an error message if the cluster would reject this id or address. */
 function flawAmong(
   { members, retired }: MembersReport,
   { id, address, cluster }: JoinOptions,
 ): string | undefined {
   const example = `"raftchart member replace ${id} NEW=${address}"`;
   if (retired.includes(id)) {
-    return `${id} was removed from cluster ${cluster}, and an id is used once; choose a new --id`;
+    return `${id} was removed from cluster ${cluster}, and ids cannot be reused; choose a new --id`;
   }
   if (members.some((member) => member.id === id)) {
     const lost = `if it has lost its folder, start it here under a new --id, then ${example}`;
@@ -102,10 +101,10 @@ function flawAmong(
   }
   const owner = members.find((member) => member.address === address);
   if (owner === undefined) return undefined;
-  return `${address} is the address of ${owner.id}; give this server one of its own, with --listen`;
+  return `${address} is the address of ${owner.id}; give this server its own with --listen`;
 }
 
-/** Who belongs to the cluster, as the first server says that answers, and how it is divided. */
+/** Fetches the membership and the shard plan from the first server that responds. */
 async function asked(options: JoinOptions) {
   const port = portTo(options);
   try {
@@ -137,7 +136,7 @@ function portTo(options: JoinOptions): TcpClientPort {
   }
 }
 
-/** Asks until somebody answers, or each of the addresses has failed. */
+/** Retries a request until a server responds, all addresses have failed, or it times out. */
 function answerOf(
   port: TcpClientPort,
   { join: addresses }: JoinOptions,
@@ -151,8 +150,8 @@ function answerOf(
       isOver = true;
       clearTimeout(timer);
       const reasons = [...refusals].map(([peer, reason]) => `${peer}: ${reason}`).join('; ');
-      const silent = `no answer from ${addresses.map(addressText).join(', ')}`;
-      reject(new Refusal(`nobody there to join: ${reasons || silent}`));
+      const silent = `no response from ${addresses.map(addressText).join(', ')}`;
+      reject(new Refusal(`cannot reach any server of --join: ${reasons || silent}`));
     };
     const timer = setTimeout(giveUp, answerMsMax);
     port.notices$.subscribe((notice) => {
@@ -163,7 +162,7 @@ function answerOf(
     const ask = (): void => {
       const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
       port.request(request, (answer) => {
-        // The server that was tried is not there: the next one may be.
+        // The server was unreachable; the retry goes to the next one.
         if (answer.type === 'notDone' && !isOver) {
           setTimeout(ask, retryMs);
           return;

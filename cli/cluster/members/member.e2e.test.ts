@@ -1,4 +1,4 @@
-/** A cluster of three servers, one of which loses its folder, and the commands that mend that. */
+/** Tests the membership commands on a cluster of three servers, one of which loses its folder. */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -16,8 +16,8 @@ const loopback = '127.0.0.1';
 
 let place: Workplace;
 let cluster: ServedCluster;
-/** Where s4 is heard, and where its Redis clients are; and where nobody is. */
-let ports: readonly [raft: number, redis: number, nobody: number];
+/** The Raft and Redis ports of s4, and a port on which nothing listens. */
+let ports: readonly [raft: number, redis: number, unused: number];
 
 beforeAll(async () => {
   place = new Workplace();
@@ -38,7 +38,7 @@ const options = () => ({ connect: addressesValue(cluster.connect) });
 const changed = (change: MembersChange) => printed(() => changeMembers(change, options()));
 const list = () => printed(() => listMembers({ ...options(), json: true }));
 
-/** A new server, or one that says that it is. */
+/** Starts a server with `--join`. */
 function joins(id: string, [raft, redis]: readonly number[], ...words: string[]): CommandRun {
   const known = cluster.servers.map(({ raftPort }) => at(raftPort)).join();
   const own = [`--id=${id}`, `--data=${id}`, `--redis=${at(redis!)}`, `--listen=${at(raft!)}`];
@@ -51,8 +51,8 @@ async function refusalOf(run: CommandRun): Promise<string> {
   return run.stderr;
 }
 
-describe('a change of members that cannot be', () => {
-  it('is refused in one line that says why, and changes nothing', async () => {
+describe('an invalid membership change', () => {
+  it('is rejected with a one-line reason, and changes nothing', async () => {
     const before = JSON.parse(await list());
     const [s1, s2, s3] = cluster.servers as [ServedServer, ServedServer, ServedServer];
     const s4 = at(ports[2]);
@@ -75,7 +75,7 @@ describe('a change of members that cannot be', () => {
     expect(JSON.parse(await list())).toMatchObject({ index: before.index, wanted: [] });
   });
 
-  it('is refused for a server of another cluster', async () => {
+  it('is rejected for a server of another cluster', async () => {
     const [raft, redis] = ports;
     const own = [`--servers=s4=${at(raft)}`, `--redis=${at(redis)}`, '--data=other'];
     const other = place.run('serve', '--id=s4', '--cluster=other', '--bootstrap', ...own);
@@ -90,7 +90,7 @@ describe('a change of members that cannot be', () => {
 describe('a server that has lost its folder', () => {
   let lost: ServedServer;
 
-  it('neither votes nor founds anything under its old id, and is told how to return', async () => {
+  it('cannot vote or bootstrap under its old id, and gets advice on how to return', async () => {
     const leader = await cluster.leader();
     lost = cluster.servers.find((server) => server !== leader)!;
     lost.run!.signal('SIGKILL');
@@ -110,7 +110,7 @@ describe('a server that has lost its folder', () => {
     await founded.ended;
   });
 
-  it('is replaced by a new one in one change, and the others go on', async () => {
+  it('is replaced by a new server in one change, while the others continue', async () => {
     const stay = cluster.servers.filter((server) => server !== lost);
     await eventually(() => cluster.client(stay[0]!).set('greeting', 'hello'));
     const joining = joins('s4', ports);
@@ -119,13 +119,13 @@ describe('a server that has lost its folder', () => {
     const change = { add: { s4: at(ports[0]) }, remove: [lost.id] };
     const members = [...stay.map(({ id }) => id), 's4'].join(', ');
     expect(await changed(change)).toMatch(new RegExp(`^done: the members are ${members}$`, 'mu'));
-    expect(await changed(change)).toBe(`done before: the members are ${members}`);
+    expect(await changed(change)).toBe(`already done: the members are ${members}`);
     const s4 = cluster.client({ ...lost, redisPort: ports[1] });
     await eventually(async () => expect(await s4.get('greeting')).toBe('hello'));
     expect(await changed({ add: { [lost.id]: at(ports[2]) } })).toMatch(/an id is used once/u);
   });
 
-  it('ends well once it is removed, and again whenever it is started', async () => {
+  it('exits with 0 when it is removed, and again whenever it is started', async () => {
     const leader = await cluster.leader();
     expect(await changed({ remove: [leader.id] })).toContain('done: the members are');
     expect(await leader.run!.ended).toBe(0);

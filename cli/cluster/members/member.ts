@@ -1,7 +1,6 @@
 /**
- * `raftchart member`: shows who belongs to a cluster, or changes it and says how that goes. The
- * change is the cluster's own: it goes on without this command, and the same command again finds it
- * where it is.
+ * `raftchart member`: lists or changes the members of a cluster, and prints the progress. The
+ * cluster carries out a change on its own, so the command can be interrupted and repeated.
  */
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import { repeatUntilAborted } from '../../polling.js';
@@ -14,15 +13,15 @@ import { changeText, membersDocument, membersTable } from './membersReport.js';
 import { isSettled, type MembersView, membersView, named, votersIn } from './membersView.js';
 
 export interface MemberOptions extends GroupOptions {
-  /** One JSON document: how it is in the end. */
+  /** Prints one JSON document with the final membership. */
   readonly json?: boolean;
 }
 
 const pollMs = 200;
-/** As everywhere on the command line: neither done nor refused. */
+/** The CLI's exit code for an operation that neither succeeded nor failed. */
 const undecidedCode = 3;
 
-/** Prints the members, and what a change under way waits for. Rejects with a {@link Refusal}. */
+/** Prints the members, and what a change in progress waits for. Rejects with a {@link Refusal}. */
 export async function listMembers(options: MemberOptions): Promise<void> {
   const views = new Map<string | undefined, MembersView>();
   for (const group of await groupsOf(options)) {
@@ -38,9 +37,9 @@ export async function listMembers(options: MemberOptions): Promise<void> {
 }
 
 /**
- * Begins a change, unless it is under way or done, and answers when it is done: in each group of
- * which these processes have servers, one after the other, or in the one that is named. Rejects
- * with a {@link Refusal} where it cannot be, or somebody does not want to wait.
+ * Starts a change unless it is already in progress or done, and waits for it, in each selected
+ * group in turn. Rejects with a {@link Refusal} if the change is invalid or a signal interrupts the
+ * wait.
  */
 export async function changeMembers(change: MembersChange, options: MemberOptions): Promise<void> {
   const stop = new StopSignals();
@@ -58,14 +57,14 @@ export async function changeMembers(change: MembersChange, options: MemberOption
   }
 }
 
-/** The first group, and where there are several, all of them by their names. */
+/** Prints the first group, and all groups by name if there are several. */
 function printDocument(views: ReadonlyMap<string | undefined, MembersView>): void {
   const documents = [...views].map(([group, view]) => [group, membersDocument(view)] as const);
   const groups = documents.length === 1 ? {} : { groups: Object.fromEntries(documents) };
   console.log(JSON.stringify({ ...documents[0]![1], ...groups }));
 }
 
-/** Of one group, which is named where there are several. */
+/** Changes one group. `name` prefixes the output if there are several. */
 async function changeGroup(
   change: MembersChange,
   options: MemberOptions,
@@ -76,8 +75,8 @@ async function changeGroup(
   const isOld = isWanted(before, change);
   const index = isOld ? before.index : await begin(change, before, options);
   const after = await settled(index, options, signal);
-  if (!isWanted(after, change)) throw new Refusal(`the change was taken back: ${whoIn(after)}`);
-  const done = isOld && isSettled(before) ? 'done before' : 'done';
+  if (!isWanted(after, change)) throw new Refusal(`the change was reverted: ${whoIn(after)}`);
+  const done = isOld && isSettled(before) ? 'already done' : 'done';
   const words = [name || [], done, whoIn(after)].flat();
   if (options.json !== true) console.log(words.join(': '));
   return after;
@@ -85,7 +84,9 @@ async function changeGroup(
 
 const whoIn = (view: MembersView): string => `the members are ${votersIn(view).join(', ')}`;
 
-/** Whether the members are as the change has them, or will be once what is under way is done. */
+/**
+ * Returns whether the membership reflects `change`, or will once the change in progress completes.
+ */
 function isWanted(view: MembersView, { add = {}, remove = [], move = {} }: MembersChange): boolean {
   const voters = votersIn(view);
   const isAt = ([id, address]: readonly [string, string]): boolean =>
@@ -96,7 +97,7 @@ function isWanted(view: MembersView, { add = {}, remove = [], move = {} }: Membe
   return [...Object.entries(add), ...Object.entries(move)].every(isAt) && remove.every(isGone);
 }
 
-/** Answers at which index the change begins. */
+/** Starts the change, and returns its log index. */
 async function begin(
   change: MembersChange,
   { from, index: ifIndex }: MembersView,
@@ -105,10 +106,12 @@ async function begin(
   const order = ['RAFTCHART', 'CHANGE', JSON.stringify({ ...change, ifIndex }), ...named(group)];
   const [reply] = await askRedis(from, [order], password);
   if (reply!.type === 'text') return Number(reply!.text);
-  throw new Refusal(reply!.type === 'error' ? reply!.text.replace(/^ERR /u, '') : 'no answer');
+  throw new Refusal(
+    reply!.type === 'error' ? reply!.text.replace(/^ERR /u, '') : 'unexpected reply',
+  );
 }
 
-/** Waits until the members are settled as of `index` or later, and says what it waits for. */
+/** Waits until a membership at `index` or later has settled, and prints the progress. */
 async function settled(
   index: number,
   options: MemberOptions,
@@ -119,12 +122,12 @@ async function settled(
   let end: MembersView | undefined;
   await repeatUntilAborted(pollMs, AbortSignal.any([signal, isOver.signal]), async () => {
     const view = await membersView(options);
-    const text = view.index < index ? 'the change is written down' : changeText(view);
+    const text = view.index < index ? 'the change is being logged' : changeText(view);
     if (text !== undefined) return say(text);
     end = view;
     isOver.abort();
   });
   if (end !== undefined) return end;
-  const how = 'see "raftchart member list", or give the same command again to wait for it';
-  throw new Refusal(`the change goes on by itself; ${how}`, { exitCode: undecidedCode });
+  const how = 'see "raftchart member list", or repeat the command to wait for it';
+  throw new Refusal(`the change continues in the background; ${how}`, { exitCode: undecidedCode });
 }

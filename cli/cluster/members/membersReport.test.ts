@@ -37,7 +37,7 @@ const learning: MembersView = {
 };
 
 describe('the members of a cluster', () => {
-  it('are a table, with dashes for what nobody knows', () => {
+  it('are a table, with dashes for unknown values', () => {
     expect(membersTable(learning)).toEqual([
       'SERVER  ADDRESS    ROLE     LAG  LAG MS',
       's1      one:7101   leader     -       -',
@@ -46,7 +46,7 @@ describe('the members of a cluster', () => {
     ]);
   });
 
-  it('are a document for programs', () => {
+  it('have a JSON form', () => {
     const { from: _from, followers: _followers, ...rest } = settled;
     const [s1, s2] = settled.members;
     const members = [
@@ -57,22 +57,22 @@ describe('the members of a cluster', () => {
   });
 });
 
-describe('a change under way', () => {
+describe('a change in progress', () => {
   const text = (changes: Partial<FollowerStatus>) =>
     changeText({ ...learning, followers: { s4: follower(changes) } });
 
-  it('says what it waits for', () => {
-    expect(text({ lagEntries: 812 })).toBe('s4 gets the log: 812 entries to go');
-    expect(text({ snapshotOffset: 12_345_678 })).toBe('s4 gets a snapshot: 12.3 MB so far');
-    expect(text({ silentMs: 9_000 })).toBe('s4 does not answer: is it running?');
-    expect(changeText(learning)).toBe('s4 gets the log');
+  it('reports what it waits for', () => {
+    expect(text({ lagEntries: 812 })).toBe('s4 is receiving the log: 812 entries to go');
+    expect(text({ snapshotOffset: 12_345_678 })).toBe('s4 is receiving a snapshot: 12.3 MB so far');
+    expect(text({ silentMs: 9_000 })).toBe('s4 does not respond: is it running?');
+    expect(changeText(learning)).toBe('s4 is receiving the log');
     const joint = { ...settled, wanted: ['s1'] };
-    expect(changeText(joint)).toBe('the old and the new members confirm the change');
+    expect(changeText(joint)).toBe('waiting for the old and the new members to confirm the change');
     const uncommitted = { ...settled, isCommitted: false };
-    expect(changeText(uncommitted)).toBe('a majority of the members writes the change down');
+    expect(changeText(uncommitted)).toBe('waiting for a majority to commit the change');
   });
 
-  it('is none once that is committed, and nobody else is wanted', () => {
+  it('is over once the final configuration is committed', () => {
     expect(changeText(settled)).toBe(undefined);
   });
 });

@@ -1,12 +1,12 @@
-/** Who belongs to a cluster, and how far a change is: for people, and for programs. */
+/** Formats a cluster's membership and the progress of a change, as text and as JSON. */
 import type { ServerId } from '../../../machines/entry.js';
 import { textTable } from '../../terminal/textTable.js';
 import { isSettled, type MembersView } from './membersView.js';
 
-/** Whoever has not answered for so long is said not to, ms. */
+/** A learner that has been silent for longer is reported as not responding. */
 const silentMsMax = 2_000;
 
-/** A header, and a line for each member. What is not known is a dash. */
+/** Returns a header and a line per member. Unknown values are dashes. */
 export function membersTable({ members, leaderId, followers }: MembersView): string[] {
   const rows = members.map(({ id, address, role }) => {
     const { lagEntries, lagMs } = followers[id] ?? {};
@@ -19,7 +19,7 @@ export function membersTable({ members, leaderId, followers }: MembersView): str
   return textTable([...left, ...right], rows);
 }
 
-/** What the change under way waits for, in one line; undefined if there is none. */
+/** Describes what the change in progress waits for. Returns undefined if there is none. */
 export function changeText(view: MembersView): string | undefined {
   if (isSettled(view)) return undefined;
   const { members, wanted, followers } = view;
@@ -28,19 +28,19 @@ export function changeText(view: MembersView): string | undefined {
     return learners.map(({ id }) => learnerText(id, followers[id])).join('; ');
   }
   return wanted.length > 0
-    ? 'the old and the new members confirm the change'
-    : 'a majority of the members writes the change down';
+    ? 'waiting for the old and the new members to confirm the change'
+    : 'waiting for a majority to commit the change';
 }
 
 function learnerText(id: ServerId, follower: MembersView['followers'][string] | undefined): string {
-  if (follower === undefined) return `${id} gets the log`;
+  if (follower === undefined) return `${id} is receiving the log`;
   const { silentMs, snapshotOffset, lagEntries } = follower;
-  if (silentMs > silentMsMax) return `${id} does not answer: is it running?`;
-  if (!snapshotOffset) return `${id} gets the log: ${lagEntries} entries to go`;
-  return `${id} gets a snapshot: ${(snapshotOffset / 1e6).toFixed(1)} MB so far`;
+  if (silentMs > silentMsMax) return `${id} does not respond: is it running?`;
+  if (!snapshotOffset) return `${id} is receiving the log: ${lagEntries} entries to go`;
+  return `${id} is receiving a snapshot: ${(snapshotOffset / 1e6).toFixed(1)} MB so far`;
 }
 
-/** The same for programs. */
+/** Returns the JSON form of the membership. */
 export function membersDocument({ from: _from, followers, ...report }: MembersView): object {
   const members = report.members.map((member) => {
     const { lagEntries = null, lagMs = null } = followers[member.id] ?? {};

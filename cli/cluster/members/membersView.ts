@@ -1,6 +1,6 @@
 /**
- * Who belongs to a cluster, as its servers say: what the commands about members look at. The leader
- * knows best, and then whoever has the newest log.
+ * Fetches a cluster's membership from its servers. The newest configuration wins, and the leader's
+ * view breaks ties.
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { FollowerStatus } from '../../../actors/observing/status.js';
@@ -14,16 +14,15 @@ import type { GroupOptions } from '../groups/groupsOf.js';
 import type { RedisReply } from '../redisReplies.js';
 
 export interface MembersView extends MembersReport {
-  /** The server that says so. */
+  /** The server that reported this view. */
   readonly from: Address;
-  /** How far the others are, where the leader says so. */
+  /** The replication progress of the followers; empty unless the leader reported it. */
   readonly followers: Readonly<Record<ServerId, FollowerStatus>>;
 }
 
-/** A server that is slower says nothing of use here, ms. */
 const answerMs = 2_000;
 
-/** Asks all servers. Rejects with a {@link Refusal} where none can say. */
+/** Queries all servers. Rejects with a {@link Refusal} if none responds. */
 export async function membersView(options: GroupOptions): Promise<MembersView> {
   const { connect } = options;
   const asked = await Promise.allSettled(connect.map((address) => viewOf(address, options)));
@@ -33,10 +32,12 @@ export async function membersView(options: GroupOptions): Promise<MembersView> {
   throw (asked.find((one) => one.status === 'rejected') as PromiseRejectedResult).reason;
 }
 
-/** Only a leader knows followers. */
+/** Only a leader reports followers. */
 const sizeOf = ({ followers }: MembersView): number => Object.keys(followers).length;
 
-/** The group as the last word of a command; a server of an earlier release has one, and no name. */
+/**
+ * Returns the optional group argument of a command. Servers of earlier releases do not accept one.
+ */
 export const named = (group: string | undefined): readonly string[] =>
   group === undefined ? [] : [group];
 
@@ -48,7 +49,7 @@ async function viewOf(from: Address, { password, group }: GroupOptions): Promise
   const [members, status] = await askRedis(from, commands, password, answerMs);
   if (members!.type === 'error' && /unknown (?:sub)?command/u.test(members!.text)) {
     const which = `the server at ${addressText(from)}`;
-    throw new Refusal(`${which} runs a release that knows no changes of members; upgrade it first`);
+    throw new Refusal(`${which} runs a release without membership changes; upgrade it first`);
   }
   assertNoError(from, members!);
   const { followers } = parsed(status!) as KvReport;
@@ -59,12 +60,12 @@ function parsed(reply: RedisReply): unknown {
   return JSON.parse(reply.type === 'bytes' ? new TextDecoder().decode(reply.bytes) : '{}');
 }
 
-/** Whether no change is under way, and the latest is committed. */
+/** Returns whether no change is in progress and the latest configuration is committed. */
 export function isSettled({ wanted, isCommitted }: MembersReport): boolean {
   return wanted.length === 0 && isCommitted;
 }
 
-/** Who votes, or will once the change under way is over. */
+/** Returns the voters as they will be once any change in progress completes. */
 export function votersIn({ members, wanted }: MembersReport): readonly ServerId[] {
   if (wanted.length > 0) return wanted;
   return members.filter(({ role }) => role === 'voter').map(({ id }) => id);

@@ -21,7 +21,7 @@ beforeEach(async () => {
 
 afterEach(() => place.remove());
 
-/** What it prints, and why it refuses. */
+/** Runs `recover`, and returns its output and error message. */
 async function outcome(options: Partial<RecoverOptions> = {}) {
   const lines: string[] = [];
   const log = vi.spyOn(console, 'log').mockImplementation((line: string) => void lines.push(line));
@@ -38,7 +38,7 @@ const content = () =>
   readdirSync(folder).map((name) => [name, readFileSync(path.join(folder, name), 'latin1')]);
 
 describe('raftchart recover', () => {
-  it('says what is there and what is lost, and changes nothing unless told to', async () => {
+  it('reports the state and the possible loss, and changes nothing by default', async () => {
     const before = content();
     const { text, refusal } = await outcome();
     for (const fact of [
@@ -46,7 +46,7 @@ describe('raftchart recover', () => {
       /^ {2}last written {2}2\d{3}-\d\d-\d\d \d\d:\d\d:\d\d UTC$/mu,
       /^ {2}members {7}s1, s2, s3$/mu,
       /^ {2}last entry {4}1, of term 1$/mu,
-      /^- what came after entry 1 is lost/mu,
+      /^- entries after 1 are lost/mu,
       /^- entry 1 will be committed/mu,
       /^- remove the old folders of s2 and s3/mu,
     ])
@@ -55,7 +55,7 @@ describe('raftchart recover', () => {
     expect(content()).toEqual(before);
   });
 
-  it('holds for all groups of which the folder has a server', async () => {
+  it('applies to every group in the folder', async () => {
     const own = { id: 's1', cluster: 'north/2', servers, folder: groupFolder(folder, 2) };
     await promisify(foundKvServer)(own);
     expect((await outcome()).text).toContain('server s1 of cluster north/2, in');
@@ -68,7 +68,7 @@ describe('raftchart recover', () => {
     expect((await outcome()).text.match(/^s1 is the only member/gmu)).toHaveLength(2);
   });
 
-  it('makes the server the only member, and says so once more when asked again', async () => {
+  it('makes the server the only member, and is idempotent', async () => {
     for (const _time of ['first', 'second']) {
       const { text, refusal } = await outcome({ acceptLoss: true });
       expect(refusal).toBe(undefined);
@@ -77,7 +77,7 @@ describe('raftchart recover', () => {
     expect((await outcome()).text).toMatch(/^ {2}members {7}s1$/mu);
   });
 
-  it('is a document for programs', async () => {
+  it('has a JSON form', async () => {
     const found = { cluster: 'north', server: 's1', term: 1, lastIndex: 1, commitIndex: 0 };
     const first = await outcome({ json: true });
     expect(JSON.parse(first.text)).toMatchObject({ ...found, isAlone: false });
@@ -86,7 +86,7 @@ describe('raftchart recover', () => {
     expect(JSON.parse(second.text)).toMatchObject({ ...found, isAlone: true });
   });
 
-  it('refuses in one line a folder that is empty, in use, or damaged', async () => {
+  it('rejects a folder that is empty, in use or damaged, in one line', async () => {
     const nowhere = path.join(place.folder, 'nowhere');
     expect((await outcome({ data: nowhere, acceptLoss: true })).refusal).toContain(
       'holds no server',

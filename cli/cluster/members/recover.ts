@@ -1,6 +1,6 @@
 /**
- * `raftchart recover`: lets one server go on alone after a majority of its cluster is lost. It says
- * first what that costs, and does it only where the person accepts that.
+ * `raftchart recover`: makes one server the only member after a majority of its cluster is lost. It
+ * first reports what may be lost, and changes nothing without `--accept-loss`.
  */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -22,17 +22,17 @@ import {
 } from './recoveryReport.js';
 
 export interface RecoverOptions {
-  /** The folder of the server that is left. */
+  /** The folder of the surviving server. */
   readonly data: string;
-  /** Without it nothing is changed. */
+  /** Without this option, the command is a dry run. */
   readonly acceptLoss?: boolean;
-  /** One JSON document instead of text. */
+  /** Prints one JSON document instead of text. */
   readonly json?: boolean;
 }
 
 /**
- * Prints what the folder has, what is lost, and what was done; the same of each further group of
- * which it holds a server. Rejects with a {@link Refusal}.
+ * Prints the folder's state, the possible loss and the action taken, for each group in the folder.
+ * Rejects with a {@link Refusal}.
  */
 export async function recover({ data, acceptLoss = false, json }: RecoverOptions): Promise<void> {
   const groups = await promisify(inspectGroups)(data).catch(refuse);
@@ -71,21 +71,21 @@ async function recoverGroup(
 }
 
 async function surveyed(folder: string): Promise<Survey> {
-  // What is not there must not be made.
+  // Checked first, because the survey would create a missing folder.
   const content = await folderContent(folder);
   const survey =
     content.type === 'empty'
       ? undefined
       : await promisify(surveyFolder)(nodeDisk(folder)).catch(refuse);
   if (survey === undefined) {
-    throw new Refusal(`${folder} holds no server; name the folder of one that is left with --data`);
+    throw new Refusal(`${folder} holds no server; name the folder of a surviving one with --data`);
   }
   const objection = objectionToRecovery(survey);
   if (objection === undefined) return survey;
   throw new Refusal(`${objection}; recover the cluster from the folder of a member`);
 }
 
-/** When something was last written into the log, or beside it. */
+/** Returns the latest modification time of the log and snapshot files. */
 async function writtenMsOf(folder: string): Promise<number> {
   const files = (await readdir(folder)).filter((name) => /\.(log|snap)$/u.test(name));
   const times = files.map(async (name) => (await stat(join(folder, name))).mtimeMs);

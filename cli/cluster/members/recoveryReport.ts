@@ -3,14 +3,14 @@ import type { Survey } from '../../../actors/membership/survey.js';
 import { serversOf } from '../../../machines/configuration.js';
 import { wrapped } from '../../terminal/wrapped.js';
 
-/** A folder and its survey, and when the last of its files was written, ms since 1970. */
+/** A folder, its survey, and its last modification time in ms since the Unix epoch. */
 export interface SurveyedFolder {
   readonly folder: string;
   readonly survey: Survey;
   readonly writtenMs: number;
 }
 
-/** What is there. */
+/** Describes the folder's state. */
 export function surveyLines({ folder, survey, writtenMs }: SurveyedFolder): string[] {
   const { identity, currentTerm, last, commitIndex, configuration } = survey;
   return [
@@ -23,7 +23,7 @@ export function surveyLines({ folder, survey, writtenMs }: SurveyedFolder): stri
   ];
 }
 
-/** What becomes of the cluster if the server goes on alone. */
+/** Describes what is lost if the server continues alone. */
 export function lossLines({ survey }: SurveyedFolder): string[] {
   const { identity, last, commitIndex } = survey;
   const id = identity.serverId;
@@ -31,20 +31,18 @@ export function lossLines({ survey }: SurveyedFolder): string[] {
   const uncertain = first === last.index ? `entry ${first}` : `entries ${first} to ${last.index}`;
   return [
     '',
-    `If ${id} goes on alone`,
-    ...item(
-      `what came after entry ${last.index} is lost, even if clients were told that it is safe`,
-    ),
+    `If ${id} continues alone`,
+    ...item(`entries after ${last.index} are lost, even if they were acknowledged to clients`),
     ...(first > last.index
       ? []
-      : item(`${uncertain} will be committed, even if clients were told otherwise`)),
+      : item(`${uncertain} will be committed, even if clients were notified of a failure`)),
     ...item(
       `${othersIn(survey)} can never come back under the same id; new servers can join ${id}`,
     ),
   ];
 }
 
-/** What to look at before that is accepted. */
+/** Lists what to check before accepting the loss. */
 export function adviceLines({ survey }: SurveyedFolder): string[] {
   const id = survey.identity.serverId;
   return [
@@ -52,17 +50,17 @@ export function adviceLines({ survey }: SurveyedFolder): string[] {
     'First',
     ...item('look for the other folders: nothing is lost if a majority of the servers can start'),
     ...item(
-      'of several folders, recover the one whose last entry has the highest term, and of those ' +
-        'the highest number',
+      'of several folders, recover the one whose last entry has the highest term, and ' +
+        'among those the highest index',
     ),
     ...item(
-      `remove the old folders of ${othersIn(survey)}: if a majority of them starts while ${id} ` +
-        'is down, they are the old cluster again, beside this one',
+      `remove the old folders of ${othersIn(survey)}: if a majority of them starts while ` +
+        `${id} is down, they revive the old cluster beside this one`,
     ),
   ];
 }
 
-/** What to do once it is the only member. */
+/** Lists the steps after the recovery. */
 export function nextLines({ survey }: SurveyedFolder): string[] {
   return [
     '',
@@ -77,7 +75,7 @@ function item(text: string): string[] {
   return wrapped(`- ${text}`, '  ');
 }
 
-/** The same for programs. `isAlone`: whether the server is the only member now. */
+/** Returns the JSON form of the report. `isAlone`: whether the server is now the only member. */
 export function recoveryDocument(surveyed: SurveyedFolder, isAlone: boolean): object {
   const { folder, writtenMs } = surveyed;
   const { identity, currentTerm, last, commitIndex, configuration } = surveyed.survey;
@@ -100,7 +98,7 @@ function othersIn({ identity, configuration }: Survey): string {
   return others.join(others.length === 2 ? ' and ' : ', ');
 }
 
-/** `2026-12-21 10:58:03 UTC` */
+/** Formats a time as `2026-12-21 10:58:03 UTC`. */
 function timeText(ms: number): string {
   return new Date(ms)
     .toISOString()

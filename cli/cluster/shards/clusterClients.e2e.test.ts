@@ -1,4 +1,4 @@
-/** Real clients before real processes, while slots move between three groups. */
+/** Runs real Redis Cluster clients against real processes while slots move between three groups. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll } from 'vitest';
@@ -35,7 +35,7 @@ afterAll(async () => {
   await place.remove();
 });
 
-/** Has some slots after others given to the next group. */
+/** Continuously moves slot ranges to the groups in rotation. */
 async function keepMoving(): Promise<void> {
   for (let turn = 0; !isOver; turn++) {
     const first = (turn * 200) % 16_000;

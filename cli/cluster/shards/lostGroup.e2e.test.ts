@@ -1,4 +1,6 @@
-/** Two groups of one server each, with processes of their own: one joins, is lost, and given up. */
+/**
+ * Tests single-server groups that are hosted separately: a group joins, is lost, and is abandoned.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -19,7 +21,7 @@ const running = new Map<string, KvServer>();
 const clients: Redis[] = [];
 let ports: readonly number[];
 
-/** Founds a group's only server, if need be, and starts it. */
+/** Starts a group's only server, and bootstraps it first if `isNew`. */
 async function start(cluster: string, isNew = true): Promise<void> {
   const at = 2 * ['main', 'main/2', 'main/3'].indexOf(cluster);
   const servers = { s1: `${host}:${ports[at]}` };
@@ -58,18 +60,18 @@ const changed = (event: ShardsEvent, place?: number) =>
 const shown = () => printed(() => showShards(options()));
 const join = (): ShardsEvent => ({ type: 'join', groups: { 'main/2': [`${host}:${ports[2]}`] } });
 
-describe('a group with processes of its own', () => {
-  it('joins, and gets half of the slots with their keys', async () => {
+describe('a separately hosted group', () => {
+  it('joins, and receives half of the slots with their keys', async () => {
     const table = await changed(join());
     expect(table).toMatch(/^main +s1 +8192 /mu);
     expect(table).toMatch(/^main\/2 +s1 +8192 /mu);
     const [client] = clients;
     expect(await client!.get('greeting')).toBe('hello');
-    // The first is of one group, the second of the other.
+    // The two keys belong to different groups.
     for (const key of ['b', 'a']) expect(await client!.set(key, key)).toBe('OK');
   });
 
-  it('gets nothing while it is down, and what it has waits for it', async () => {
+  it('receives no slots while it is down, and its own slots are unavailable', async () => {
     await stop('main/2');
     const silent = /^main\/2 does not answer: a majority of its servers must be up/u;
     expect(await changed({ type: 'move', first: 0, last: 9, group: 'main/2' })).toMatch(silent);
@@ -78,16 +80,18 @@ describe('a group with processes of its own', () => {
     expect(await clients[0]!.get('b')).toBe('b');
   });
 
-  it('may be waited for, until a signal ends that and nothing else', async () => {
+  it('can be waited for, and a signal ends only the wait', async () => {
     const listeners = process.listenerCount('SIGHUP');
     const waiting = changed(join());
     await eventually(() => expect(process.listenerCount('SIGHUP')).toBe(listeners + 1));
     process.emit('SIGHUP');
-    expect(await waiting).toMatch(/the slots go on moving by themselves; see "raftchart shards/u);
+    expect(await waiting).toMatch(
+      /the slots keep moving in the background; see "raftchart shards/u,
+    );
     expect(process.listenerCount('SIGHUP')).toBe(listeners);
   });
 
-  it('is given up with its keys, if somebody accepts that, and is not taken back', async () => {
+  it('is abandoned with its keys on --accept-loss, and cannot rejoin', async () => {
     const lost = { type: 'lose', groups: ['main/2'] } as const;
     expect(await changed(lost)).toMatch(/^main +s1 +16384 /mu);
     const [client] = clients;
@@ -101,7 +105,7 @@ describe('a group with processes of its own', () => {
     expect(await changed(join())).toMatch(/main\/2 was given up as lost/u);
   });
 
-  it('takes over the plan where the first group is lost', async () => {
+  it('takes over the plan if the first group is lost', async () => {
     await start('main/3');
     const joined = await changed({
       type: 'join',

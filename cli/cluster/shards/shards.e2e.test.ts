@@ -1,4 +1,4 @@
-/** Three processes with three groups, the commands that divide the keys, and what they refuse. */
+/** Tests the `shards` commands and their errors on three processes with three groups. */
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
@@ -17,7 +17,7 @@ let run: CommandRun;
 beforeAll(async () => {
   place = new Workplace();
   const raft = [0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset);
-  // For one server more than there are at first.
+  // Reserves ports for a fourth server, which joins later.
   port = await freeBasePort([0, 1, 2, 3].flatMap((i) => [i, ...raft.map((offset) => i + offset)]));
   run = place.run('start', '--groups', '3', '--port', String(port));
   client = new Redis(port);
@@ -37,7 +37,7 @@ const connect = () => [0, 1, 2].map((i) => `127.0.0.1:${port + i}`).join(',');
 const shards = (...words: readonly string[]): Promise<Outcome> =>
   asked('shards', ...words, '--connect', connect());
 
-/** Its groups may elect just now, and say so. */
+/** Retries, because the command fails while a group elects a leader. */
 function report(): Promise<ShardsReport> {
   return eventually(async () => {
     const { exitCode, stdout, stderr } = await shards('status', '--json');
@@ -65,14 +65,14 @@ describe('three processes with three groups', () => {
     expect(groups.reduce((sum, { keys: some }) => sum + some!, 0)).toBe(100);
   });
 
-  it('each lead one, after a while', async () => {
+  it('each lead one group eventually', async () => {
     await eventually(async () => {
       const { groups } = await report();
       expect(new Set(groups.map(({ leaderId }) => leaderId))).toEqual(new Set(['s1', 's2', 's3']));
     });
   });
 
-  it('give slots away that somebody moves, with their keys', async () => {
+  it('move slots with their keys on request', async () => {
     const run = place.run('shards', 'move', '0-99', 'main/2', '--connect', connect());
     expect(await run.ended, run.stderr).toBe(0);
     const { groups } = await report();
@@ -80,13 +80,13 @@ describe('three processes with three groups', () => {
   });
 });
 
-describe('what cannot be', () => {
+describe('an invalid change', () => {
   it.each([
     [['move', '7', 'main/9'], /^main\/9 is no group here; these are: main, main\/2, main\/3$/u],
     [['move', '0-99', 'main/2'], /^slots 0 to 99 are in main\/2 already$/u],
     [['remove', 'main/9'], /^main\/9 is no group here/u],
     [['remove', 'main/2', '--accept-loss'], /^main\/2 answers: remove it without a loss$/u],
-  ])('is refused in one line, and changes nothing: %j', async (words, reason) => {
+  ])('is rejected in one line, and changes nothing: %j', async (words, reason) => {
     const { plan } = await report();
     const { exitCode, stderr } = await shards(...words);
     expect(exitCode).toBe(1);
@@ -95,7 +95,7 @@ describe('what cannot be', () => {
     expect((await report()).plan).toBe(plan);
   });
 
-  it('is a group that does not run', async () => {
+  it('is rejected if the new group is not running', async () => {
     const [nobody] = await freePorts(1);
     const { exitCode, stderr } = await shards('add', `main/4=127.0.0.1:${nobody}`);
     expect(exitCode).toBe(1);
@@ -104,21 +104,21 @@ describe('what cannot be', () => {
     );
   });
 
-  it('is a slot that does not exist, which is wrong usage', async () => {
+  it('is a usage error if the slot does not exist', async () => {
     const run = place.run('shards', 'move', '16384', 'main/2', '--connect', connect());
     expect(await run.ended).toBe(2);
     expect(run.stderr).toContain('Give a slot from 0 to 16383');
   });
 });
 
-describe('what concerns a server', () => {
+describe('commands about servers', () => {
   const ask = async (...words: readonly string[]): Promise<string> => {
     const { exitCode, stdout, stderr } = await asked(...words, '--connect', connect());
     expect(exitCode, stderr).toBe(0);
     return stdout;
   };
 
-  it('is shown and done for each of its groups', async () => {
+  it('apply to each group of a server', async () => {
     const table = await ask('status');
     for (const name of ['main', 'main/2', 'main/3']) {
       expect(table.match(new RegExp(`^${name} +127.*s[123]`, 'gmu'))).toHaveLength(3);
@@ -135,13 +135,13 @@ describe('what concerns a server', () => {
     });
   });
 
-  it('may be that a new machine takes its place in all groups, in one command', async () => {
+  it('replace a server in all groups at once', async () => {
     const [, pid = ''] = await run.printed(/s3 is process (\d+)/u);
     process.kill(Number(pid), 'SIGKILL');
     const at = (i: number, offset = 0) => `127.0.0.1:${port + i + offset}`;
     const own = ['--id=s4', '--data=s4', `--redis=${at(3)}`, `--listen=${at(3, raftPortOffset)}`];
     const joining = place.run('serve', `--join=${at(0, raftPortOffset)}`, ...own);
-    await joining.printed(/waits to be added/u);
+    await joining.printed(/Waiting to be added/u);
     const words = ['member', 'replace', 's3', `s4=${at(3, raftPortOffset)}`];
     const lines = await ask(...words);
     const done = /^main(?:\/[23])?: done: the members are s1, s2, s4$/gmu;
@@ -155,7 +155,7 @@ describe('what concerns a server', () => {
     }
   });
 
-  it('may be that it leaves one group, whose keys it finds elsewhere then', async () => {
+  it('remove a server from one group, whose keys it then serves by forwarding', async () => {
     const line = await ask('member', 'remove', 's2', '--group', 'main/2');
     expect(line).toMatch(/^done: the members are s1, s4$/mu);
     const left = new Redis(port + 1);

@@ -1,7 +1,6 @@
 /**
- * `raftchart shards`: shows how the keys are divided among groups of servers, or changes it and
- * says how that goes. The change is the cluster's own: it goes on without this command, and the
- * same command again finds it where it is.
+ * `raftchart shards`: shows or changes how slots are assigned to groups, and prints the progress.
+ * The cluster carries out a change on its own, so the command can be interrupted and repeated.
  */
 
 import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
@@ -15,22 +14,22 @@ import { progressText, shardsTable, slotsToMove } from './shardsTable.js';
 import { changePlan, type ShardsView, shardsView } from './shardsView.js';
 
 export interface ShardsOptions extends ServersOptions {
-  /** One JSON document: how it is in the end. */
+  /** Prints one JSON document with the final state. */
   readonly json?: boolean;
 }
 
 const pollMs = 200;
-/** As everywhere on the command line: neither done nor refused. */
+/** The CLI's exit code for an operation that neither succeeded nor failed. */
 const undecidedCode = 3;
 
-/** Prints the groups, and what goes on. Rejects with a {@link Refusal}. */
+/** Prints the groups and the moves in progress. Rejects with a {@link Refusal}. */
 export async function showShards(options: ShardsOptions): Promise<void> {
   print(await shardsView(options), options);
 }
 
 /**
- * Has the plan changed, unless it says so already, and answers when every slot is where it is to
- * be. Rejects with a {@link Refusal} where it cannot be, or somebody does not want to wait.
+ * Changes the plan unless it already reflects `event`, and waits until all slots have moved.
+ * Rejects with a {@link Refusal} if the change is invalid or a signal interrupts the wait.
  */
 export async function changeShards(event: ShardsEvent, options: ShardsOptions): Promise<void> {
   const stop = new StopSignals();
@@ -52,7 +51,7 @@ function print({ from: _from, ...report }: ShardsView, { json }: ShardsOptions):
   else for (const line of shardsTable(report)) console.log(line);
 }
 
-/** Whether the plan is as the event would have it: the command was given before. */
+/** Returns whether the plan already reflects `event`, as when the command is repeated. */
 function isPlanned({ groups, left }: ShardsView, event: ShardsEvent): boolean {
   const isMember = (name: string) => groups.some((one) => one.name === name && !one.isLeaving);
   switch (event.type) {
@@ -85,7 +84,7 @@ function isWithin({ first, last }: Shards, range: Shards): boolean {
 const slotsText = ({ first, last }: Shards): string =>
   first === last ? `slot ${first} is` : `slots ${first} to ${last} are`;
 
-/** Waits until all slots are where this plan, or a later one, has them. */
+/** Waits until plan number `plan`, or a later one, has been carried out. */
 async function settled(
   plan: number,
   options: ShardsOptions,
@@ -101,13 +100,13 @@ async function settled(
     most = Math.max(most, slotsToMove(view));
     const text =
       view.plan < plan
-        ? 'the groups are told the plan'
+        ? 'the plan is being sent to the groups'
         : progressText(view, most, performance.now() - startedMs);
     if (text !== undefined) return say(text);
     end = view;
     isOver.abort();
   });
   if (end !== undefined) return end;
-  const how = 'see "raftchart shards status", or give the same command again to wait for it';
-  throw new Refusal(`the slots go on moving by themselves; ${how}`, { exitCode: undecidedCode });
+  const how = 'see "raftchart shards status", or repeat the command to wait for it';
+  throw new Refusal(`the slots keep moving in the background; ${how}`, { exitCode: undecidedCode });
 }

@@ -1,4 +1,4 @@
-/** The commands of `raftchart shards`, and their help. */
+/** Defines the subcommands of `raftchart shards` and their help. */
 import { type Command, InvalidArgumentError } from 'commander';
 import type { Shards } from '../../../services/shards/shardRanges.js';
 import type { Actions } from '../../actions.js';
@@ -11,7 +11,7 @@ interface RemoveOptions extends ShardsOptions {
   readonly acceptLoss?: boolean;
 }
 
-/** `reaching` adds the options of a command that talks to the servers. */
+/** `addConnectOptions` adds the options for reaching the servers. */
 export function addShards(
   raftchart: Command,
   actions: Actions,
@@ -23,31 +23,35 @@ export function addShards(
   const one = (name: string, description: string): Command =>
     reaching(shards.command(name).description(description)).option(
       '--json',
-      'print one JSON document, of the groups in the end',
+      'print the final state as one JSON document',
     );
-  one('status', 'show the groups, their slots, and what is on its way').action(
+  one('status', 'show the groups, their slots and the moves in progress').action(
     (options: ShardsOptions) => actions.showShards(options),
   );
-  one('add', 'add a group that runs: it gets its part of the slots')
-    .argument('<name=addresses>', 'main/2=host:port,host:port,...: its servers', newGroupValue)
+  one('add', 'add a running group, and rebalance the slots')
+    .argument(
+      '<name=addresses>',
+      'the group and its servers: main/2=host:port,host:port,...',
+      newGroupValue,
+    )
     .action((groups: Groups, options: ShardsOptions) =>
       actions.changeShards({ type: 'join', groups }, options),
     );
-  one('remove', 'give all slots of a group to the others, and forget it')
-    .argument('<group>', 'its name, such as main/2', groupValue)
-    .option('--accept-loss', 'the group is lost for good, with the keys that only it has')
+  one('remove', 'move all slots of a group to the others, and remove it')
+    .argument('<group>', 'name of the group, such as main/2', groupValue)
+    .option('--accept-loss', 'the group is permanently lost: abandon its keys')
     .action((group: string, { acceptLoss, ...options }: RemoveOptions) =>
       actions.changeShards({ type: acceptLoss ? 'lose' : 'leave', groups: [group] }, options),
     );
-  one('move', 'give slots to another group; the next one that comes or goes balances all again')
-    .argument('<slots>', 'a slot, or several: 0-99', slotsValue)
-    .argument('<group>', 'the group that gets them', groupValue)
+  one('move', 'move slots to another group; adding or removing a group rebalances all slots')
+    .argument('<slots>', 'a slot or a range, such as 0-99', slotsValue)
+    .argument('<group>', 'the destination group', groupValue)
     .action((slots: Shards, group: string, options: ShardsOptions) =>
       actions.changeShards({ type: 'move', ...slots, group }, options),
     );
 }
 
-/** `main/2=host:port,host:port`. */
+/** Parses `main/2=host:port,host:port`. */
 export function newGroupValue(text: string): Groups {
   const [name = '', addresses = ''] = text.split(/=(.*)/su);
   if (addresses === '') {
@@ -58,7 +62,7 @@ export function newGroupValue(text: string): Groups {
 
 const slotMax = 16_383;
 
-/** `7`, or `0-99`. */
+/** Parses a slot (`7`) or a range (`0-99`). */
 export function slotsValue(text: string): Shards {
   const [, from = '', to = from] = /^(\d{1,5})(?:-(\d{1,5}))?$/u.exec(text) ?? [];
   const [first, last] = [Number(from), Number(to)];

@@ -27,34 +27,34 @@ const silent = group('main/2', {
 });
 
 describe('the table of groups', () => {
-  it('has a line for each, and one for what is on its way', () => {
+  it('has a line for each group and for each move', () => {
     expect(shardsTable(report(group('main', { leaving }), group('main/2')))).toEqual([
       'GROUP   LEADER  SLOTS  KEYS  SERVERS',
       'main    s1       8192    12  a:1, b:1',
       'main/2  s1       8192    12  a:1, b:1',
-      '300 slots of main are to go to main/2: 64 of them on their way just now',
+      '300 slots of main moving to main/2: 64 of them in flight',
     ]);
   });
 
-  it('names what waits for a group without a majority', () => {
+  it('lists what waits for a group without a majority', () => {
     expect(shardsTable(report(group('main', { leaving }), silent)).slice(2)).toEqual([
       'main/2  -           -     -  a:1, b:1',
       'main/2 does not answer; 8,192 slots wait for it',
-      '300 slots of main are to go to main/2: wait for it',
+      '300 slots of main moving to main/2: waiting for that group',
     ]);
   });
 });
 
-it('names whom a transaction waits for that holds slots', () => {
+it('names the group that a transaction with locked slots waits for', () => {
   const waiting = [{ slots: 2, forMs: 5_400, groups: ['main', 'main/2', 'main/3'] }];
   const lines = shardsTable(report(group('main', { waiting }), silent));
   expect(lines.at(-1)).toBe(
-    '2 slots of main held for 5 seconds by a transaction, which waits for main/2',
+    '2 slots of main locked for 5 seconds by a transaction, which waits for main/2',
   );
 });
 
 describe('the progress of a change', () => {
-  it('says how much is done, and how long the rest will take', () => {
+  it('reports the slots moved, and estimates the remaining time', () => {
     const moving = report(group('main', { leaving, slots: 8_492 }), group('main/2'));
     expect(progressText(moving, 300, 0)).toBe('0 of 300 slots moved');
     expect(progressText(moving, 1_200, 9_000)).toBe(
@@ -63,13 +63,13 @@ describe('the progress of a change', () => {
     expect(progressText(report(group('main'), group('main/2')), 1_200, 9_000)).toBe(undefined);
   });
 
-  it('is not over before a group that leaves is forgotten', () => {
+  it('is not complete until a leaving group is removed', () => {
     const empty = group('main/3', { isLeaving: true, slots: 0, slotsPlanned: 0 });
     const text = progressText(report(group('main'), group('main/2'), empty), 300, 0);
     expect(text).toBe('the groups confirm that nothing is left in main/3');
   });
 
-  it('says whom it waits for', () => {
+  it('names an unreachable group', () => {
     const text = progressText(report(group('main', { leaving }), silent), 300, 0);
     expect(text).toBe('300 slots to move; main/2 does not answer');
   });

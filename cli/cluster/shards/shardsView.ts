@@ -9,14 +9,16 @@ import { askRedis, assertNoError } from '../askRedis.js';
 import type { ServersOptions } from '../serverAnswer.js';
 
 export interface ShardsView extends ShardsReport {
-  /** The process that says so. */
+  /** The process that reported this view. */
   readonly from: Address;
 }
 
-/** A group without a majority keeps whoever is asked waiting for a few seconds, ms. */
+/** Long, because a group without a majority delays the reply by a few seconds. */
 const answerMs = 10_000;
 
-/** Asks one process after the other. Rejects with a {@link Refusal} where none can say. */
+/**
+ * Queries the processes in turn until one responds. Rejects with a {@link Refusal} if none does.
+ */
 export async function shardsView({ connect, password }: ServersOptions): Promise<ShardsView> {
   let first: unknown;
   for (const from of connect) {
@@ -30,7 +32,7 @@ export async function shardsView({ connect, password }: ServersOptions): Promise
   throw first;
 }
 
-/** Has the plan changed; answers its number. Rejects with a {@link Refusal} that says why not. */
+/** Submits a change, and returns the new plan's number. Rejects with a {@link Refusal}. */
 export async function changePlan(
   event: ShardsEvent,
   { from }: ShardsView,
@@ -49,7 +51,7 @@ async function answerTo(
   const [reply] = await askRedis(from, [words], password, answerMs);
   if (reply!.type === 'error' && /unknown (?:sub)?command/u.test(reply!.text)) {
     const which = `the server at ${addressText(from)}`;
-    throw new Refusal(`${which} runs a release that knows no groups; upgrade it first`);
+    throw new Refusal(`${which} runs a release without sharding; upgrade it first`);
   }
   if (reply!.type === 'error') throw new Refusal(reply!.text.replace(/^ERR /u, ''));
   assertNoError(from, reply!);

@@ -1,6 +1,6 @@
 /**
- * Caches and session stores as their users have them, unchanged, on a cluster that loses its leader
- * in the middle.
+ * Tests unmodified cache and session libraries against a cluster whose leader is killed during the
+ * test.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -15,7 +15,7 @@ import { type Id, IllCluster } from './illCluster.fixture.js';
 
 let cluster: IllCluster;
 let leader: Id;
-/** That of a server that stays. */
+/** The Redis port of a follower, which is not killed. */
 let port: number;
 
 beforeAll(async () => {
@@ -30,14 +30,14 @@ beforeEach(async () => {
 
 const many = Array.from({ length: 300 }, (_, n) => n);
 
-/** Does it for all of them, again where the lost leader has left it open, and kills the leader. */
+/** Kills the leader, and meanwhile calls `put` for every number, retrying on failure. */
 async function throughFailover(put: (n: number) => Promise<unknown>): Promise<void> {
   const killed = cluster.kill(leader);
   await Promise.all(many.map((n) => eventually(() => put(n))));
   await killed;
 }
 
-/** A Keyv whose errors are thrown, and not only told. */
+/** Returns a Keyv that throws its errors instead of only emitting them. */
 function keyvOf(namespace: string): Keyv {
   const store = new KeyvRedis(`redis://127.0.0.1:${port}`, { throwOnErrors: true });
   const keyv = new Keyv({ store, namespace, throwOnErrors: true });
@@ -46,7 +46,7 @@ function keyvOf(namespace: string): Keyv {
 }
 
 describe('keyv', () => {
-  it('keeps what it is given, and clears its namespace alone', async () => {
+  it('keeps its values, and clears only its own namespace', async () => {
     const [mine, other] = [keyvOf('mine'), keyvOf('other')];
     await other.set('a', 'stays');
     await throughFailover((n) => mine.set(`k${n}`, n, 600_000));
@@ -59,7 +59,7 @@ describe('keyv', () => {
 });
 
 describe('cache-manager', () => {
-  it('computes once, and then remembers', async () => {
+  it('computes a value once, and then serves it from the cache', async () => {
     const keyv = keyvOf('cache');
     const cache = createCache({ stores: [keyv] });
     let computed = 0;
@@ -101,13 +101,13 @@ async function lacks(module: string): Promise<boolean> {
     () => true,
     () => false,
   );
-  if (!isThere) console.warn(`${python} has no ${module}: its test is left out.`);
+  if (!isThere) console.warn(`${python} has no ${module}: skipping its test.`);
   return !isThere;
 }
 
 /**
- * Runs a program, which is given the port, and kills the leader once it has printed something.
- * Answers all that it prints.
+ * Runs a Python program with the port as its argument, and kills the leader at its first output.
+ * Returns its stdout.
  */
 async function pythonThroughFailover(program: string): Promise<string> {
   const running = promisify(execFile)(python, ['-c', program, String(port)]);
@@ -115,7 +115,7 @@ async function pythonThroughFailover(program: string): Promise<string> {
   return (await running).stdout;
 }
 
-/** What a lost connection has left open is done again. */
+/** Python prelude that defines `again`, which retries after a lost connection. */
 const again = `
 import sys, threading, redis
 port = int(sys.argv[1])
@@ -127,7 +127,7 @@ def again(run):
 `;
 
 describe.skipIf(await lacks('redis'))('redis-py', () => {
-  it('has transactions that happen as a whole, and keys that are watched', async () => {
+  it('has atomic transactions and WATCH', async () => {
     const printed = await pythonThroughFailover(`${again}
 client = redis.Redis(port=port)
 print(client.pipeline().set('a', 1).get('a').incr('a').execute(), flush=True)

@@ -1,4 +1,4 @@
-/** Wall clocks that jump: what expires goes by log time, which the leader's clock moves. */
+/** Tests wall-clock jumps. Keys expire by log time, which the leader's clock advances. */
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
@@ -31,14 +31,14 @@ describe('a wall clock', () => {
     ['half an hour back', -dayMs / 48],
     ['a day back', -dayMs],
   ] as const)
-    it(`of the leader that jumps ${where} lets nothing expire sooner or later`, async () => {
+    it(`of the leader that jumps ${where} does not change when keys expire`, async () => {
       await client.set('brief', 'value', 'PX', 1_000);
       await client.set('long', 'value', 'PX', 60_000);
       await jump(shiftMs);
       expect(await client.get('long')).toBe('value');
       await client.set('later', 'value', 'PX', 60_000);
       expect(await client.get('later')).toBe('value');
-      // The one whose clock is wrong subtracts that one, as is documented.
+      // Uses the followers, since the leader computes TTLs with its wrong clock, as documented.
       for (const id of cluster.others(leader)) {
         const reader = patientClient(cluster.redisPort(id));
         for (const key of ['long', 'later']) {
@@ -51,7 +51,7 @@ describe('a wall clock', () => {
       await eventually(async () => expect(await client.get('brief')).toBeNull());
     });
 
-  it('of the leader that jumps a day is told of', async () => {
+  it('of the leader that jumps a day is logged', async () => {
     await eventually(async () => {
       leader = (await cluster.leader()).id;
       await jump(dayMs);
@@ -66,7 +66,7 @@ describe('a wall clock', () => {
     ['a day ahead', dayMs, 'ahead of'],
     ['a day back', -dayMs, 'behind'],
   ] as const)
-    it(`that is ${where} when a server starts moves nothing when that one leads`, async () => {
+    it(`that is ${where} at startup does not affect expiry when that server leads`, async () => {
       const wrong = cluster.others(leader)[0]!;
       await cluster.kill(wrong);
       cluster.start(wrong, [], ['env', `CLOCK_SHIFT_MS=${shiftMs}`]);
@@ -87,7 +87,7 @@ describe('a wall clock', () => {
       );
     });
 
-  it('of a follower moves nothing', async () => {
+  it('of a follower does not affect expiry', async () => {
     const follower = cluster.others(leader)[0]!;
     await client.set('long', 'value', 'PX', 60_000);
     await cluster.server(follower).suffers({ type: 'clock', shiftMs: 2 * 60_000 });

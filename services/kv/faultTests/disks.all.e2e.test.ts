@@ -29,8 +29,8 @@ beforeEach(async () => {
 afterEach(() => ledger.stop());
 
 /**
- * Writes through a server less and less, until nothing fits any more. What does not fit may have an
- * unknown fate, if it was under way when that turned out: but not for ever.
+ * Writes ever smaller values through a server until a write is rejected. Writes in flight when the
+ * disk fills up may have an unknown outcome, but eventually one must be rejected.
  */
 async function fillUntilRefused(through: Id) {
   for (;;) {
@@ -42,22 +42,22 @@ async function fillUntilRefused(through: Id) {
   }
 }
 
-/** Writes through a server until another one says that its disk has no room. */
+/** Writes through one server until server `id` logs that its disk is full. */
 const fillUntilItComplains = (id: Id, through: Id) =>
   eventually(async () => {
     await ledger.write(through, ballastBytes);
     expect(cluster.server(id).stderr).toMatch(/the disk has no room: .*; make room/u);
   });
 
-/** Reads through a server, one time after the other, for as long as it answers. */
+/** Reads through a server repeatedly until it exits. */
 async function readUntilItEnds(through: Id): Promise<void> {
   const client = redisClient(cluster.redisPort(through));
   try {
     await client.connect();
-    // Not what fills the disks: it would keep the server from all else.
+    // Avoids the large ballast value, whose transfer would starve the server's other work.
     while (cluster.server(through).isRunning) await client.get('nothing');
   } catch {
-    // It has ended.
+    // The server has exited.
   } finally {
     client.disconnect();
   }
@@ -67,24 +67,24 @@ const complaint = (id: Id, pattern: RegExp) =>
   eventually(() => expect(cluster.server(id).stderr).toMatch(pattern));
 
 describe('the disk of a follower', () => {
-  // If each write waited for the slow one, nobody would have the patience for so many.
+  // The test would time out if every write waited for the slow follower.
   const disks = [{ type: 'slow', ms: 10_000 }, { type: 'hanging' }] as const;
   for (const disk of sampleOf(disks, 1))
     it(`does not slow the others (${disk.type})`, async () => {
       await cluster.server(follower).disk(disk);
       await ledger.acknowledged(200);
-      await cluster.server(follower).disk({ type: 'well' });
+      await cluster.server(follower).disk({ type: 'healthy' });
       await ledger.verify();
     });
 });
 
 describe('the disk of the leader', () => {
-  it('if it hangs, loses it the leadership, and nobody anything', async () => {
+  it('that hangs costs it the leadership, but loses no data', async () => {
     await cluster.server(leader).disk({ type: 'hanging' });
     await eventually(async () => expect((await cluster.leader()).id).not.toBe(leader));
     await ledger.acknowledged(100);
     await complaint(leader, /the disk has not answered for an election timeout/u);
-    await cluster.server(leader).disk({ type: 'well' });
+    await cluster.server(leader).disk({ type: 'healthy' });
     await ledger.verify();
     await cluster.caughtUp();
     await complaint(leader, /the disk serves again/u);
@@ -92,39 +92,36 @@ describe('the disk of the leader', () => {
 });
 
 describe('a full disk', () => {
-  it('of the leader loses it the leadership, but it stays up, and has all in the end', async () => {
+  it('costs the leader its leadership, but the server stays up and catches up later', async () => {
     await cluster.server(leader).disk({ type: 'full' });
     await fillUntilItComplains(leader, follower);
     await eventually(async () => expect((await cluster.leader()).id).not.toBe(leader));
     await ledger.acknowledged(100);
     expect(cluster.server(leader).isRunning).toBe(true);
-    await cluster.server(leader).disk({ type: 'well' });
+    await cluster.server(leader).disk({ type: 'healthy' });
     await complaint(leader, /the disk serves again/u);
     await ledger.acknowledged(20);
     await ledger.verify();
     await cluster.caughtUp();
   });
 
-  it.runIf(triesAll)(
-    'of all servers means that nothing is done, as they say, until there is room',
-    async () => {
-      await ledger.stop();
-      for (const id of cluster.ids) await cluster.server(id).disk({ type: 'full' });
-      const refused = await fillUntilRefused(leader);
-      expect(refused.reason).toMatch(/^CLUSTERDOWN .*nothing was done/u);
-      for (const id of cluster.ids) await complaint(id, /the disk has no room/u);
-      expect(cluster.ids.filter((id) => cluster.server(id).isRunning)).toEqual(cluster.ids);
-      for (const id of cluster.ids) await cluster.server(id).disk({ type: 'well' });
-      ledger.begin();
-      await ledger.acknowledged(100);
-      await ledger.verify();
-    },
-  );
+  it.runIf(triesAll)('on all servers rejects writes as not done until space is freed', async () => {
+    await ledger.stop();
+    for (const id of cluster.ids) await cluster.server(id).disk({ type: 'full' });
+    const refused = await fillUntilRefused(leader);
+    expect(refused.reason).toMatch(/^CLUSTERDOWN .*nothing was done/u);
+    for (const id of cluster.ids) await complaint(id, /the disk has no room/u);
+    expect(cluster.ids.filter((id) => cluster.server(id).isRunning)).toEqual(cluster.ids);
+    for (const id of cluster.ids) await cluster.server(id).disk({ type: 'healthy' });
+    ledger.begin();
+    await ledger.acknowledged(100);
+    await ledger.verify();
+  });
 });
 
 describe('a disk that fails', () => {
   for (const type of sampleOf(['failingWrites', 'failingSyncs'] as const, 1))
-    it(`ends its server at once, in one line, and the others go on (${type})`, async () => {
+    it(`stops its server with a one-line error, and the others continue (${type})`, async () => {
       const failed = cluster.server(leader);
       const readers = Array.from({ length: 8 }, () => readUntilItEnds(leader));
       await ledger.acknowledged(50);
@@ -141,7 +138,7 @@ describe('a disk that fails', () => {
       await ledger.verify();
     });
 
-  it.runIf(triesAll)('of a follower ends that one only', async () => {
+  it.runIf(triesAll)('on a follower stops only that follower', async () => {
     const failed = cluster.server(follower);
     await failed.disk({ type: 'failingSyncs', code: 'EIO' });
     expect(await failed.ended).toBe(1);

@@ -1,4 +1,6 @@
-/** Data folders that are emptied, swapped, taken twice, or older than what was promised. */
+/**
+ * Tests data folders that are wiped, swapped, used by two processes, or restored from an old copy.
+ */
 import { cpSync, existsSync, renameSync, rmSync } from 'node:fs';
 import { basename } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -11,8 +13,6 @@ import { Ledger } from './ledger.fixture.js';
 let cluster: IllCluster;
 let ledger: Ledger;
 let leader: Id;
-/** In which it was elected. */
-/** Those that follow. */
 let one: Id;
 let other: Id;
 
@@ -30,7 +30,7 @@ beforeEach(async () => {
   return () => ledger.stop();
 });
 
-/** That a server does not start, and what it says about it, in one line. */
+/** Expects the server to exit with a one-line error, and returns that line. */
 async function refused(server: IllServer): Promise<string> {
   expect(await server.ended).toBe(1);
   expect(server.stderr).toMatch(/^raftchart: [^\n]+\n$/u);
@@ -50,14 +50,14 @@ describe('an emptied folder', () => {
     };
   });
 
-  it('is not started on, and not touched', async () => {
+  it('is rejected at startup and left untouched', async () => {
     const line = await refused(cluster.start(one));
-    expect(line).toContain(`server ${one} was never founded in ${cluster.folder(one)}`);
+    expect(line).toContain(`server ${one} was never bootstrapped in ${cluster.folder(one)}`);
     expect(existsSync(cluster.folder(one))).toBe(false);
     await ledger.acknowledged(100);
   });
 
-  it('founded anew is refused by the others, who name the remedy, and does not vote', async () => {
+  it('that is bootstrapped again is rejected with advice, and does not vote', async () => {
     const wiped = cluster.start(one, ['--bootstrap']);
     await wiped.listens();
     const reason = new RegExp(
@@ -70,7 +70,7 @@ describe('an emptied folder', () => {
     }
     await eventually(() => expect(wiped.stderr).toMatch(reason));
     await ledger.acknowledged(100);
-    // One that knows what was promised, and one that forgot it, are no majority.
+    // A server with intact state and one that lost its state must not form a majority.
     cluster.server(leader).signal('SIGSTOP');
     const led = cluster.termsLed();
     await cluster.standsInVain(other);
@@ -82,7 +82,7 @@ describe('an emptied folder', () => {
 });
 
 describe('folders that were swapped', () => {
-  it('are refused, by both servers', async () => {
+  it('are rejected by both servers', async () => {
     await Promise.all([cluster.kill(one), cluster.kill(other)]);
     const swap = (): void => {
       renameSync(cluster.folder(one), `${cluster.folder(one)}.aside`);
@@ -91,8 +91,8 @@ describe('folders that were swapped', () => {
     };
     swap();
     const line = (id: Id, found: Id): string =>
-      `raftchart: ${cluster.folder(id)} belongs to server ${found} of cluster ill, ` +
-      `not to server ${id} of cluster ill; choose another folder with --data\n`;
+      `raftchart: ${cluster.folder(id)} belongs to server ${found} of cluster faulty, ` +
+      `not to server ${id} of cluster faulty; choose another folder with --data\n`;
     expect(await refused(cluster.start(one))).toBe(line(one, other));
     expect(await refused(cluster.start(other))).toBe(line(other, one));
     swap();
@@ -102,8 +102,8 @@ describe('folders that were swapped', () => {
 });
 
 describe('a second process on a folder', () => {
-  it('is refused in one line, and the first goes on', async () => {
-    // Ports of its own, so that it is the folder that is taken.
+  it('is rejected in one line, and the first continues', async () => {
+    // Uses other ports, so that the conflict is on the folder.
     const words = cluster.words(leader, [
       `--redis=127.0.0.1:${await cluster.freePort()}`,
       `--listen=127.0.0.1:${await cluster.freePort()}`,
@@ -124,7 +124,7 @@ describe.runIf(triesAll)('an older copy of a folder', () => {
 
   beforeEach(async () => {
     await cluster.kill(one);
-    // Node copies no sockets, as the sign of a server is one.
+    // Skips the lock, which is a socket that Node cannot copy.
     const filter = (name: string) => !basename(name).startsWith('lock');
     cpSync(cluster.folder(one), copy(), { recursive: true, filter });
     cluster.start(one);
@@ -139,7 +139,7 @@ describe.runIf(triesAll)('an older copy of a folder', () => {
     renameSync(copy(), cluster.folder(one));
   };
 
-  it('gets what it has lost, and loses nothing while the others remember', async () => {
+  it('catches up, and loses nothing while the other servers have the data', async () => {
     await cluster.kill(one);
     restore();
     const restored = cluster.start(one);
@@ -154,7 +154,7 @@ describe.runIf(triesAll)('an older copy of a folder', () => {
     expect(restored.stderr).not.toMatch(/folder|store/u);
   });
 
-  it('loses what was acknowledged where it is needed to remember, as is documented', async () => {
+  it('loses acknowledged writes if no other running server has them, as documented', async () => {
     await cluster.kill(other);
     const line = await eventually(async () => {
       const written = await ledger.write(leader);

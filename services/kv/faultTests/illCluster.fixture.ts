@@ -1,4 +1,4 @@
-/** Three servers, each a process of its own, to which the world can be unkind. */
+/** A cluster of three server processes into which tests inject faults. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,14 +13,13 @@ import { patienceMs } from '../../../properties/support/eventually.js';
 import { IllServer, type Wrapping } from './illServer.fixture.js';
 
 const ids = ['s1', 's2', 's3'] as const;
-/** The shortest, ms: a busy machine keeps nobody waiting for so long, and so nobody is elected. */
+/** The minimum election timeout. It is long enough that a busy machine causes no elections. */
 export const electionTimeoutMs = 1_500;
-/** One of the servers. */
 export type Id = (typeof ids)[number];
 
 type LeaderStatus = ServerStatus & { readonly id: Id };
 
-/** A client that never sends anything twice, and waits for no connection. */
+/** Returns a client that never resends a command and does not queue while disconnected. */
 export function redisClient(port: number): Redis {
   const client = new Redis({
     host: '127.0.0.1',
@@ -37,7 +36,7 @@ export function redisClient(port: number): Redis {
   return client;
 }
 
-/** One that says again what was not answered, as after an election: for what may be said twice. */
+/** Returns a client that reconnects and resends, for idempotent commands. */
 export function patientClient(port: number): Redis {
   const options = { enableReadyCheck: false, disableClientInfo: true, lazyConnect: true };
   const client = new Redis({ host: '127.0.0.1', port, ...options });
@@ -45,15 +44,18 @@ export function patientClient(port: number): Redis {
   return client;
 }
 
-/** The cluster of one file of tests. Whoever has it ends it. */
+/** The cluster of one test file, which must call `end`. */
 export class IllCluster {
   readonly ids = ids;
-  readonly #root = mkdtempSync(join(tmpdir(), 'raftchart-ill-'));
+  readonly #root = mkdtempSync(join(tmpdir(), 'raftchart-faulty-'));
   readonly #ports: readonly number[];
   readonly #servers = new Map<Id, IllServer>();
   readonly #started: IllServer[] = [];
 
-  /** Founds the cluster; answers when all follow one leader. `start` starts a server. */
+  /**
+   * Bootstraps a cluster, and resolves when all servers follow one leader. `start` overrides how a
+   * server is started.
+   */
   static async found(
     start = (cluster: IllCluster, id: Id): unknown => cluster.start(id, ['--bootstrap']),
   ): Promise<IllCluster> {
@@ -72,7 +74,7 @@ export class IllCluster {
     this.#ports = ports;
   }
 
-  /** Where a server keeps its data, unless it is told otherwise. */
+  /** Returns a server's default data folder. */
   folder(id: Id): string {
     return join(this.#root, id);
   }
@@ -81,14 +83,14 @@ export class IllCluster {
     return this.#ports[ids.indexOf(id)]!;
   }
 
-  /** What `serve` is told of a server. A later word of the same name counts instead. */
+  /** Returns the arguments of `serve`. Options in `extraArgs` override the defaults. */
   words(id: Id, more: readonly string[] = []): string[] {
     const raftPorts = this.#ports.slice(ids.length);
     const servers = ids.map((other, i) => `${other}=127.0.0.1:${raftPorts[i]}`);
     return [
       `--id=${id}`,
       `--servers=${servers.join(',')}`,
-      '--cluster=ill',
+      '--cluster=faulty',
       `--data=${this.folder(id)}`,
       `--redis=127.0.0.1:${this.redisPort(id)}`,
       `--election-timeout-ms=${electionTimeoutMs}`,
@@ -96,7 +98,7 @@ export class IllCluster {
     ];
   }
 
-  /** Starts a server that does not run, told further words, inside `wrapping`. */
+  /** Starts a server that is not running, optionally under a wrapper command. */
   start(id: Id, more: readonly string[] = [], wrapping: Wrapping = []): IllServer {
     const server = new IllServer(this.words(id, more), wrapping);
     this.#servers.set(id, server);
@@ -104,17 +106,16 @@ export class IllCluster {
     return server;
   }
 
-  /** The process that was started last for a server. */
+  /** Returns the process that was last started for a server. */
   server(id: Id): IllServer {
     return this.#servers.get(id)!;
   }
 
-  /** Ends a server at once; answers when it is gone. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   kill(id: Id): Promise<void> {
     return this.server(id).kill();
   }
 
-  /** A port that nobody listens on at this moment. */
   async freePort(): Promise<number> {
     return (await freePorts(1))[0]!;
   }
@@ -123,12 +124,15 @@ export class IllCluster {
     return ids.filter((other) => other !== id);
   }
 
-  /** The leader that most servers follow, as soon as there is one among `among`. */
+  /** Waits until a majority follows one leader, polling only `polledIds`. */
   leader(among: readonly Id[] = ids): Promise<LeaderStatus> {
     return this.#poller(among).leader() as Promise<LeaderStatus>;
   }
 
-  /** Waits until a server wants to lead, and nobody lets it: whenever it is asked, it does so. */
+  /**
+   * Waits until a server stays pre-candidate for 20 consecutive polls, so it cannot win an
+   * election.
+   */
   async standsInVain(id: Id): Promise<void> {
     for (let times = 0; times < 20; ) {
       const status = await fetchStatus(this.redisPort(id));
@@ -136,7 +140,7 @@ export class IllCluster {
     }
   }
 
-  /** Answers the leader when all follow it, and have applied all that was committed. */
+  /** Waits until all servers have applied all committed entries, and returns the leader. */
   async caughtUp(): Promise<LeaderStatus> {
     try {
       return (await this.#poller(ids).caughtUp()) as LeaderStatus;
@@ -147,14 +151,14 @@ export class IllCluster {
     }
   }
 
-  /** Whatever has happened: all are well again, run, and have caught up. */
+  /** Clears all faults, restarts exited servers, and waits until all have caught up. */
   async recover(): Promise<LeaderStatus> {
     for (const id of ids) {
       const server = this.server(id);
       server.signal('SIGCONT');
       if (!server.isRunning) this.start(id);
       else {
-        await server.disk({ type: 'well' });
+        await server.disk({ type: 'healthy' });
         await server.suffers({ type: 'clock', shiftMs: 0 });
       }
     }
@@ -162,14 +166,14 @@ export class IllCluster {
   }
 
   /**
-   * The longest time, ms, for which the machine itself kept one of these servers waiting since this
-   * was asked last: beyond an election timeout, there may be elections that nobody has caused here.
+   * Returns the longest delay that the real machine caused in these servers since the previous
+   * call. A delay near the election timeout can cause elections that the test did not provoke.
    */
   async hinderedMs(of: readonly Id[]): Promise<number> {
     return Math.max(...(await Promise.all(of.map((id) => this.server(id).hinderedMs()))));
   }
 
-  /** The terms in which any of those that were started has led, as far as it was printed. */
+  /** Returns the terms in which any started process logged that it leads. */
   termsLed(): Set<string> {
     const output = this.#started.map(({ stdout }) => stdout).join('');
     return new Set(Array.from(output.matchAll(/: leader in term (\d+)/gu), ([, term]) => term!));

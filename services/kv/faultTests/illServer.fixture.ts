@@ -1,4 +1,4 @@
-/** One server as a process of its own, whose world can be made worse from outside. */
+/** A server process whose disk, clock and event loop a test can disturb over IPC. */
 import process from 'node:process';
 import { mainPath, userEnvironment } from '../../../cli/commandRun.fixture.js';
 import { ManagedProcess } from '../../../cli/managedProcess.js';
@@ -6,51 +6,50 @@ import { patienceMs } from '../../../properties/support/eventually.js';
 
 const faultsUrl = new URL('./nodeFaults.mjs', import.meta.url).href;
 
-/** What a disk is like from now on. */
+/** The disk's behaviour until the next disk fault. */
 export type DiskFault =
-  | { readonly type: 'well' }
-  /** Each write and sync takes so much longer. */
+  | { readonly type: 'healthy' }
+  /** Each write and sync is delayed by `ms`. */
   | { readonly type: 'slow'; readonly ms: number }
-  /** Writes and syncs are not begun until it is otherwise again. */
+  /** Writes and syncs are queued until the fault is lifted. */
   | { readonly type: 'hanging' }
-  /** No new file can be filled; what is allocated can be written. */
+  /** Writes to new files fail; preallocated files can still be written. */
   | { readonly type: 'full' }
-  /** Writes to the log fail, and nothing of them is written. */
+  /** Log writes fail, and write nothing. */
   | { readonly type: 'failingWrites'; readonly code: string }
-  /** Writes to the log are written, and fail all the same. */
+  /** Log writes reach the file, but report failure. */
   | { readonly type: 'failingSyncs'; readonly code: string };
 
-/** What befalls a process. */
 export type Fault =
-  /** Nothing: it answers how long the machine itself was unkind to it. */
+  /** Injects nothing; queries the delay that the real machine caused. */
   | { readonly type: 'none' }
   | { readonly type: 'disk'; readonly disk: DiskFault }
-  /** The event loop stands still once. */
+  /** Blocks the event loop once. */
   | { readonly type: 'stall'; readonly ms: number }
-  /** The wall clock is off by so much from now on. */
+  /** Offsets the wall clock until the next clock fault. */
   | { readonly type: 'clock'; readonly shiftMs: number };
 
-/** How to run a command in a world that is worse already: what comes before `node`. */
+/** A command with arguments that runs `node`, such as `env` or `unshare`. */
 export type Wrapping = readonly string[];
 
-/** A process of `raftchart serve`, from its start to its end. */
+/** A `raftchart serve` process with nodeFaults.mjs preloaded. */
 export class IllServer extends ManagedProcess {
   #faults = 0;
 
-  /** Runs `raftchart serve` with further words. */
+  /** `args` are the arguments of `serve`. */
   constructor(words: readonly string[], wrapping: Wrapping = []) {
     const node = [process.execPath, '--import', faultsUrl, mainPath, 'serve', ...words];
     super([...wrapping, ...node], { env: userEnvironment(), ipc: true });
   }
 
-  /** Answers when the fault is in force; after a stall, when that is over. */
+  /** Resolves when the fault is active, or, for a stall, when it is over. */
   async suffers(fault: Fault): Promise<void> {
     await this.#tell(fault);
   }
 
   /**
-   * The longest time, ms, for which it had no processor, or waited for its disk, since this was
-   * asked last.
+   * Returns the longest event-loop or disk delay that the real machine caused since the previous
+   * call.
    */
   hinderedMs(): Promise<number> {
     return this.#tell({ type: 'none' });
@@ -60,7 +59,6 @@ export class IllServer extends ManagedProcess {
     return this.suffers({ type: 'disk', disk });
   }
 
-  /** Waits until it is up. */
   async listens(): Promise<void> {
     await this.waitForOutput(/: up; /u, patienceMs);
   }

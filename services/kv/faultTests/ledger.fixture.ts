@@ -1,33 +1,33 @@
 /**
- * Who writes down what a cluster was asked and what it answered, and holds it to that: what was
- * acknowledged is there, and what was *not done* is not.
+ * Writes keys to a cluster, records each outcome, and verifies that acknowledged writes are present
+ * and rejected ones are absent.
  */
 import { type Redis, ReplyError } from 'ioredis';
 import { expect } from 'vitest';
 import { aMoment, eventually } from '../../../properties/support/eventually.js';
 import { type Id, type IllCluster, redisClient } from './illCluster.fixture.js';
 
-/** `unknown`: sent, and the connection ended before the answer. */
+/** `unknown`: the write was sent, but the connection closed before the reply. */
 export type Fate = 'done' | 'notDone' | 'unknown';
 
 interface Line {
   readonly key: string;
   readonly fate: Fate;
-  /** What the server said, where it refused. */
+  /** The error message, if the write failed. */
   readonly reason: string;
   readonly through: Id;
 }
 
-/** The way through one server. */
+/** The connection to one server. */
 interface Writer {
   readonly client: Redis;
   readonly connected: Promise<void>;
 }
 
-/** So many keys were named: none is named twice, whatever ledger it is in. */
+/** Shared by all ledgers, so that no key is used twice. */
 let keys = 0;
 
-/** What was written in one test, and how that went. */
+/** The writes of one test and their outcomes. */
 export class Ledger {
   readonly lines: Line[] = [];
   readonly #cluster: IllCluster;
@@ -39,28 +39,28 @@ export class Ledger {
     this.#cluster = cluster;
   }
 
-  /** Writers through all three servers, each with one key after the other, until `stop`. */
+  /** Starts a sequential writer on each server, until `stop`. */
   begin(): void {
     this.#isWriting = true;
     this.#loops = this.#cluster.ids.map((id) => this.#write(id));
   }
 
-  /** Answers when nothing is under way any more: what is unanswered then is unknown. */
+  /** Stops the writers. Writes still in flight become unknown. */
   async stop(): Promise<void> {
     this.#isWriting = false;
     for (const { client } of this.#writers.values()) client.disconnect();
     await Promise.all(this.#loops);
-    // One that was told to disconnect calls itself ready until it has: the next write has its own.
+    // A disconnecting client reports `ready` for a while, so it must not be reused.
     this.#writers.clear();
   }
 
-  /** Answers when so many more writes are acknowledged. */
+  /** Resolves when `count` more writes have been acknowledged. */
   acknowledged(count: number): Promise<void> {
     const wanted = this.#count('done') + count;
     return eventually(() => expect(this.#count('done')).toBeGreaterThanOrEqual(wanted));
   }
 
-  /** Stops, and looks through every server whether all is as it was told. */
+  /** Stops the writers, and checks all recorded outcomes through every server. */
   async verify(): Promise<void> {
     if (this.#isWriting) await this.stop();
     const named = this.lines.map(({ key }) => key);
@@ -79,7 +79,7 @@ export class Ledger {
     }
   }
 
-  /** Writes one key through a server, and notes what became of it. */
+  /** Writes one key through a server, and records the outcome. */
   async write(through: Id, valueBytes = 0): Promise<Line> {
     const key = `key${++keys}`;
     const note = (fate: Fate, reason = ''): Line => {
@@ -103,7 +103,7 @@ export class Ledger {
     }
   }
 
-  /** Where there is no connection any more, the first who wants one makes it for all. */
+  /** Returns the shared connection to a server, and reconnects if it has closed. */
   #writer(through: Id): Writer {
     const before = this.#writers.get(through);
     if (/^(connecting|connect|ready)$/u.test(before?.client.status ?? '')) return before!;
@@ -117,7 +117,7 @@ export class Ledger {
   async #write(through: Id): Promise<void> {
     while (this.#isWriting) {
       await this.write(through);
-      // A cluster that is busy with these alone has no time for what is tried.
+      // Leaves the cluster capacity for the test's own requests.
       await aMoment();
     }
   }

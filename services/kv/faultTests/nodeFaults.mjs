@@ -1,9 +1,9 @@
 /**
- * The ill will of the world inside a server's process: preloaded with `--import`, it makes the disk
- * slow, hang, fill up or fail, the event loop stand still, and the wall clock jump, when the test
- * that started the process says so over its channel.
+ * Fault injection inside a server process, preloaded with `--import`. On IPC messages from the
+ * test, it makes the disk slow, hang, fill up or fail, stalls the event loop, or shifts the wall
+ * clock.
  *
- * Plain JavaScript, since it runs beside what is compiled, and is no part of it.
+ * It is plain JavaScript because it runs beside the compiled code and is not part of the build.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
@@ -13,17 +13,16 @@ import process from 'node:process';
 const { open, write, fsync, fdatasync } = fs;
 const wallMs = Date.now;
 
-/** What each open file is to the log store: by descriptor, its path, and whether it is new. */
+/** By descriptor: the path of each open file, and whether it was newly created. */
 const files = new Map();
-/** What the disk is like: see `DiskFault` in `illServer.fixture.ts`. */
-let disk = { type: 'well' };
+/** The current `DiskFault`; see faultyServer.fixture.ts. */
+let disk = { type: 'healthy' };
 let clockShiftMs = Number(process.env.CLOCK_SHIFT_MS ?? 0);
-/** What a disk that hangs has not begun. */
+/** Operations that the hanging disk has not started. */
 const hanging = [];
-/** How late the event loop came to its timers. */
 const delays = monitorEventLoopDelay({ resolution: 10 });
 delays.enable();
-/** The longest time that the real disk took for anything, ms. */
+/** The longest operation of the real disk. */
 let diskMs = 0;
 
 fs.open = (path, flags, ...rest) => {
@@ -43,11 +42,11 @@ fs.fsync = (descriptor, answer) => {
 fs.fdatasync = (descriptor, answer) => {
   perform(descriptor, 'fdatasync', answer, (done) => fdatasync(descriptor, done));
 };
-// Those who import names of node:fs, or all of it, see the change only now.
+// Makes the patches visible to ES module imports of node:fs.
 syncBuiltinESMExports();
 Date.now = () => wallMs() + clockShiftMs;
 
-/** Does `run` as the disk is now, and hands its answer on. */
+/** Runs a disk operation under the current fault, and passes its result to `callback`. */
 function perform(descriptor, call, answer, run) {
   const { path = '', isNew = false } = files.get(descriptor) ?? {};
   const isLog = !isNew && /wal-\d+\.log$/u.test(path);
@@ -56,7 +55,7 @@ function perform(descriptor, call, answer, run) {
   else if (disk.type === 'hanging') hanging.push(() => run(answer));
   else if (disk.type === 'full' && isNew && call === 'write') refuse('ENOSPC');
   else if (disk.type === 'failingWrites' && isLog) refuse(disk.code);
-  // What could not be synced may well be on the disk.
+  // Data whose sync failed may still have reached the disk.
   else if (disk.type === 'failingSyncs' && isLog) run(() => refuse(disk.code));
   else {
     const sinceMs = performance.now();
@@ -67,7 +66,7 @@ function perform(descriptor, call, answer, run) {
   }
 }
 
-/** The longest time, ms, that the machine has kept this process waiting since this was asked last. */
+/** Returns the longest delay that the real machine caused since the previous call. */
 function hinderedMs() {
   const ms = Math.max(delays.max / 1e6, diskMs);
   delays.reset();
@@ -76,10 +75,10 @@ function hinderedMs() {
 }
 
 function failure(code, call) {
-  return Object.assign(new Error(`${code}: made up, ${call}`), { code, syscall: call });
+  return Object.assign(new Error(`${code}: injected, ${call}`), { code, syscall: call });
 }
 
-/** Nothing else runs meanwhile: no timer, no socket, no answer of the disk. */
+/** Blocks the event loop: no timers, sockets or disk callbacks run. */
 function standStill(ms) {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
@@ -93,7 +92,7 @@ process.on('message', ({ number, fault }) => {
   if (fault.type === 'stall') standStill(fault.ms);
   process.send({ number, ms: fault.type === 'none' ? hinderedMs() : 0 });
 });
-// A test that is gone leaves no server behind.
+// Exits with the test process, so that no server is left behind.
 process.on('disconnect', () => process.exit());
-// The channel is no reason for the process to go on.
+// The IPC channel must not keep the process alive.
 process.channel.unref();

@@ -1,6 +1,6 @@
 /**
- * A disk that is full in earnest: a small file system in memory, seen by one server only. What the
- * other tests make up is held against this one.
+ * Tests a disk that is really full: a small tmpfs that only one server sees. This validates the
+ * injected ENOSPC of the other tests.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -11,13 +11,16 @@ import { eventually } from '../../../properties/support/eventually.js';
 import { IllCluster } from './illCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
-/** Room for the two segments of 16 MiB that a server begins with, and this much more. */
+/**
+ * Size of a ballast file, which the test deletes to free space. The two initial 16 MiB segments fit
+ * beside it.
+ */
 const spareBytes = 12 * 1024 * 1024;
 const script =
   'mount -t tmpfs -o size=52m tmpfs "$0" && ' +
   `head -c ${spareBytes} /dev/zero > "$0/ballast" && exec "$@"`;
-/** What a command is told to run with a file system of its own on `folder`. */
-const onSmallDisk = (folder: string): [command: string, ...words: string[]] => [
+/** Returns a wrapper command that mounts a private file system on `folder`. */
+const onSmallDisk = (folder: string): [command: string, ...args: string[]] => [
   'unshare',
   '--mount',
   'sh',
@@ -35,7 +38,7 @@ function canMount(): boolean {
 }
 
 const isPossible = process.platform === 'linux' && canMount();
-if (!isPossible) console.warn('no file system can be mounted here: no disk is filled in earnest.');
+if (!isPossible) console.warn('cannot mount a file system here: skipping the full-disk test.');
 
 let cluster: IllCluster;
 
@@ -52,7 +55,7 @@ afterAll(async () => {
   if (isPossible) await cluster.end();
 });
 
-it.runIf(isPossible)('is refused, told of, and no loss once there is room', async () => {
+it.runIf(isPossible)('a full disk is logged, and loses no data once space is freed', async () => {
   const server = cluster.server('s1');
   const ledger = new Ledger(cluster);
   for (let i = 0; i < 5; i++) await ledger.write('s2', 4 * 1024 * 1024);

@@ -1,4 +1,4 @@
-/** Processes that stand still: their event loop for a moment, or all of them (SIGSTOP). */
+/** Tests processes that pause: a stalled event loop, or SIGSTOP. */
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   electionTimeoutMs,
@@ -9,7 +9,7 @@ import {
 } from './illCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
-/** A server that the machine has kept waiting for longer may have been given up by others, ms. */
+/** If the real machine delayed a server for longer, an election is not the test's fault. */
 const hinderedMsMax = electionTimeoutMs / 2;
 
 let cluster: IllCluster;
@@ -33,15 +33,15 @@ beforeEach(async () => {
   return () => ledger.stop();
 });
 
-/** That nobody was elected since then, unless the machine itself has given reason to. */
+/** Expects the same leader and term as in `since`, unless the real machine caused a long delay. */
 async function expectNoElection(since: { readonly id: Id; readonly term: number }, stalled: Id) {
   const now = await cluster.caughtUp();
   const hinderedMs = await cluster.hinderedMs(cluster.others(stalled));
   if (hinderedMs < hinderedMsMax) expect(now).toMatchObject(since);
 }
 
-describe('an event loop that stands still', () => {
-  it('on a follower, for less than an election timeout, makes nobody elect', async () => {
+describe('a stalled event loop', () => {
+  it('on a follower, for less than an election timeout, causes no election', async () => {
     for (let i = 0; i < 3; i++) {
       await cluster.server(follower).suffers({ type: 'stall', ms: electionTimeoutMs / 2 });
       await ledger.acknowledged(30);
@@ -50,7 +50,7 @@ describe('an event loop that stands still', () => {
     await expectNoElection({ id: leader, term }, follower);
   });
 
-  it('on the leader, for longer, makes one election at most', async () => {
+  it('on the leader, for longer, causes at most one election', async () => {
     const before = cluster.termsLed();
     await cluster.server(leader).suffers({ type: 'stall', ms: 2 * electionTimeoutMs });
     await ledger.acknowledged(100);
@@ -63,11 +63,12 @@ describe('an event loop that stands still', () => {
 });
 
 describe('a process that is stopped (SIGSTOP)', () => {
-  it('if it leads, is replaced, and reads nothing stale', async () => {
+  it('if it leads, is replaced and serves no stale read', async () => {
     const reader = redisClient(cluster.redisPort(leader));
     await reader.connect();
     cluster.server(leader).signal('SIGSTOP');
-    // Asked of the one that still believes to lead, and is to answer when all is different.
+    // The suspended server still believes that it leads, and handles this read after it is
+    // replaced.
     const reading = reader.get('news');
     const next = await cluster.leader(cluster.others(leader));
     expect(next.id).not.toBe(leader);
@@ -82,7 +83,7 @@ describe('a process that is stopped (SIGSTOP)', () => {
     await expectNoElection({ id: next.id, term: next.term }, leader);
   });
 
-  it('if it follows, delays nobody, and disturbs nobody when it comes back', async () => {
+  it('if it follows, delays no writes and causes no election when it resumes', async () => {
     cluster.server(follower).signal('SIGSTOP');
     await ledger.acknowledged(200);
     cluster.server(follower).signal('SIGCONT');
