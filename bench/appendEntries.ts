@@ -13,16 +13,19 @@ import { median } from './percentile.js';
 
 const rounds = 5;
 const logLength = 5_000;
-const logs = 20;
-const target = 5;
+const logCount = 20;
+const targetMicros = 5;
 
 /** Prints the result, and returns whether the target was met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   measure(); // warm-up
-  const cost = median(Array.from({ length: rounds }, measure));
-  const isMet = cost < target;
+  const costMicros = median(Array.from({ length: rounds }, measure));
+  const isMet = costMicros < targetMicros;
   print('One AppendEntries of one entry, follower, machine and stepper');
-  print(`  ${cost.toFixed(2)} µs of processor time; below ${target}: ${isMet ? 'met' : 'MISSED'}`);
+  print(
+    `  ${costMicros.toFixed(2)} µs of processor time; ` +
+      `below ${targetMicros}: ${isMet ? 'met' : 'MISSED'}`,
+  );
   return isMet;
 }
 
@@ -31,8 +34,8 @@ export async function run(print: (line: string) => void): Promise<boolean> {
  */
 function measure(): number {
   let micros = 0;
-  for (let log = 0; log < logs; log++) micros += appendTo(newFollower());
-  return micros / (logs * logLength);
+  for (let log = 0; log < logCount; log++) micros += appendTo(newFollower());
+  return micros / (logCount * logLength);
 }
 
 function newFollower() {

@@ -7,9 +7,9 @@ import { dirname, join } from 'node:path';
 import { compiledMainPath, ManagedProcess } from '../cli/managedProcess.js';
 import { nodeOptions } from '../services/kv/nodeOptions.js';
 
-const running = new Set<ManagedProcess>();
+const runningProcesses = new Set<ManagedProcess>();
 const folders = new Set<string>();
-let watching = false;
+let isCleanupRegistered = false;
 
 /** Spawns a process that appends its output to `logPath` and is killed when the benchmark exits. */
 export function spawnLogged(
@@ -17,11 +17,11 @@ export function spawnLogged(
   logPath: string,
   env = process.env,
 ): ManagedProcess {
-  watchForTheEnd();
+  registerCleanup();
   // Detached, so that Ctrl-C reaches only the benchmark, which then kills its processes.
   const child = new ManagedProcess(commandLine, { logPath, env, detached: true });
-  running.add(child);
-  void child.ended.then(() => running.delete(child));
+  runningProcesses.add(child);
+  void child.ended.then(() => runningProcesses.delete(child));
   return child;
 }
 
@@ -42,7 +42,7 @@ export function spawnRaftchart(
 
 /** Creates a folder under `./data` that is removed when the benchmark exits. */
 export function makeBenchFolder(prefix = 'bench-'): string {
-  watchForTheEnd();
+  registerCleanup();
   const parent = join(process.cwd(), 'data');
   mkdirSync(parent, { recursive: true });
   const folder = mkdtempSync(join(parent, prefix));
@@ -55,18 +55,18 @@ export function keepBenchFolder(folder: string): void {
   folders.delete(folder);
 }
 
-function watchForTheEnd(): void {
-  if (watching) return;
-  watching = true;
-  process.on('exit', removeAll);
+function registerCleanup(): void {
+  if (isCleanupRegistered) return;
+  isCleanupRegistered = true;
+  process.on('exit', cleanUp);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => process.exit(130));
   }
 }
 
 /** Must be synchronous, because it runs in an `exit` handler. */
-function removeAll(): void {
-  for (const child of running) child.signal('SIGKILL');
+function cleanUp(): void {
+  for (const child of runningProcesses) child.signal('SIGKILL');
   for (const folder of folders) {
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
     removeIfEmpty(dirname(folder));

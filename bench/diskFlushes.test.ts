@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { flushesBetween, flushesIn } from './diskFlushes.js';
+import { flushesBetween, parseFlushCounts } from './diskFlushes.js';
 
 describe('flush counts in /proc/diskstats', () => {
   it('are in the second to last column', () => {
     const diskstats = ' 254  0 vda 36 8 360 149 400 179 246 53 0 62 211 33 46 520 27 18200 62\n';
-    expect(flushesIn(diskstats)).toEqual(new Map([['vda', 18_200]]));
+    expect(parseFlushCounts(diskstats)).toEqual(new Map([['vda', 18_200]]));
   });
 
   it('are missing if the kernel does not count them', () => {
-    expect(flushesIn(' 8 0 sda 1 2 3 4 5 6 7 8 9 10 11\n')).toEqual(new Map());
+    expect(parseFlushCounts(' 8 0 sda 1 2 3 4 5 6 7 8 9 10 11\n')).toEqual(new Map());
   });
 
   it('are compared per disk, and the largest increase counts', () => {

@@ -5,16 +5,16 @@ import { readFileSync } from 'node:fs';
  * Returns the flush requests of each disk since boot. The map is empty if the kernel does not count
  * them.
  */
-export function diskFlushes(): Map<string, number> {
+export function readFlushCounts(): Map<string, number> {
   try {
-    return flushesIn(readFileSync('/proc/diskstats', 'utf8'));
+    return parseFlushCounts(readFileSync('/proc/diskstats', 'utf8'));
   } catch {
     return new Map();
   }
 }
 
 /** Parses the flush counts from /proc/diskstats. Kernels before 5.5 do not report them. */
-export function flushesIn(diskstats: string): Map<string, number> {
+export function parseFlushCounts(diskstats: string): Map<string, number> {
   const flushes = new Map<string, number>();
   for (const line of diskstats.split('\n')) {
     const fields = line.trim().split(/\s+/);

@@ -7,20 +7,20 @@
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { type Cluster, createCluster } from '../actors/cluster.js';
 
-const rungs = [
-  { outstanding: 1, aim: 40_000 },
-  { outstanding: 64, aim: 250_000 },
-  { outstanding: 256, aim: 500_000 },
-  { outstanding: 1_024, aim: 1_000_000 },
+const levels = [
+  { outstanding: 1, goal: 40_000 },
+  { outstanding: 64, goal: 250_000 },
+  { outstanding: 256, goal: 500_000 },
+  { outstanding: 1_024, goal: 1_000_000 },
 ];
-const rungMs = 2_000;
+const levelMs = 2_000;
 
 type Command = Uint8Array;
 
-const nothing = new Uint8Array(0);
-const bytesOnly: Codec = { encode: (value) => value as Uint8Array, decode: (bytes) => bytes };
-const counting: MakeStateMachine<Command, Uint8Array> = () => ({
-  apply: () => nothing,
+const emptyBytes = new Uint8Array(0);
+const identityCodec: Codec = { encode: (value) => value as Uint8Array, decode: (bytes) => bytes };
+const noopStateMachine: MakeStateMachine<Command, Uint8Array> = () => ({
+  apply: () => emptyBytes,
   snapshot: () => [],
   restore: () => {},
 });
@@ -28,38 +28,42 @@ const counting: MakeStateMachine<Command, Uint8Array> = () => ({
 /** Prints the results. The goals are informational, so it always returns true. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   print('Three servers in one process, in memory, empty commands, one core');
-  for (const { outstanding, aim } of rungs) {
-    const cluster = await createCluster({ servers: 3, stateMachine: counting, codec: bytesOnly });
-    await climb(cluster, outstanding, rungMs / 4); // warm-up
-    const rate = Math.round(await climb(cluster, outstanding, rungMs));
+  for (const { outstanding, goal } of levels) {
+    const cluster = await createCluster({
+      servers: 3,
+      stateMachine: noopStateMachine,
+      codec: identityCodec,
+    });
+    await measureRate(cluster, outstanding, levelMs / 4); // warm-up
+    const rate = Math.round(await measureRate(cluster, outstanding, levelMs));
     await cluster.stop();
     const text = rate.toLocaleString('en').padStart(9);
     print(
       `  ${String(outstanding).padStart(5)} outstanding: ${text} per second (goal ` +
-        `${aim / 1_000} k)`,
+        `${goal / 1_000} k)`,
     );
   }
   return true;
 }
 
 /** Runs a closed loop against the leader for `durationMs`, and returns commands per second. */
-async function climb(
+async function measureRate(
   cluster: Cluster<Command, Uint8Array>,
   outstanding: number,
-  ms: number,
+  durationMs: number,
 ): Promise<number> {
   const leader = cluster.leader()!;
-  const begun = performance.now();
-  let done = 0;
-  const client = async (): Promise<void> => {
-    while (performance.now() - begun < ms) {
-      const proposal = leader.propose(nothing);
+  const startMs = performance.now();
+  let completed = 0;
+  const runClient = async (): Promise<void> => {
+    while (performance.now() - startMs < durationMs) {
+      const proposal = leader.propose(emptyBytes);
       if (!proposal.isLeader) throw new Error('the leader was lost');
       const outcome = await proposal.outcome;
       if (outcome.type !== 'done') throw outcome.error;
-      done++;
+      completed++;
     }
   };
-  await Promise.all(Array.from({ length: outstanding }, client));
-  return done / ((performance.now() - begun) / 1_000);
+  await Promise.all(Array.from({ length: outstanding }, runClient));
+  return completed / ((performance.now() - startMs) / 1_000);
 }

@@ -7,20 +7,20 @@ import { checkLinearizable } from '../sim/linearizability/checkLinearizable.js';
 import { kv } from '../sim/linearizability/kv.js';
 import { type KvHistoryOptions, kvHistory } from '../sim/linearizability/kvHistory.js';
 import { median } from './percentile.js';
-import { figure, tableLines } from './table.js';
+import { formatNumber, tableLines } from './table.js';
 
 const rounds = 3;
 const seeds = [1, 2, 3, 4, 5];
 /** Three times Porcupine's time. */
 const targetMs = 450;
 
-interface Row {
+interface HistoryCase {
   readonly name: string;
   readonly options: Omit<KvHistoryOptions, 'seed'>;
 }
 
 const size = { clients: 50, operations: 1_700, keys: 10 };
-const rows: readonly Row[] = [
+const historyCases: readonly HistoryCase[] = [
   { name: 'with 10 keys', options: size },
   { name: 'and 5 % unknown', options: { ...size, unknownPercent: 5 } },
   { name: 'and a stale read', options: { ...size, defect: 'staleRead' } },
@@ -37,14 +37,14 @@ export async function run(print: (line: string) => void): Promise<boolean> {
       `history, for ${seeds.length} histories, each the median of ${rounds} rounds`,
   );
   let isMet = true;
-  const cells = rows.map(({ name, options }) => {
-    const measured = seeds.map((seed) => measure({ ...options, seed }));
-    const times = measured.map(({ ms }) => ms);
-    const undecided = measured.filter(({ verdict }) => verdict === 'undecided').length;
+  const cells = historyCases.map(({ name, options }) => {
+    const timings = seeds.map((seed) => measure({ ...options, seed }));
+    const times = timings.map(({ ms }) => ms);
+    const undecided = timings.filter(({ verdict }) => verdict === 'undecided').length;
     if (undecided > 0 || Math.max(...times) > targetMs) isMet = false;
-    const ratio = median(measured.map(({ ms, onePassMs }) => ms / onePassMs));
+    const ratio = median(timings.map(({ ms, onePassMs }) => ms / onePassMs));
     const figures = [Math.min(...times), median(times), Math.max(...times), ratio];
-    return [name, ...figures.map(figure), `${undecided}`];
+    return [name, ...figures.map(formatNumber), `${undecided}`];
   });
   const header = ['', 'min', 'median', 'max', 'times one pass', 'undecided'];
   for (const line of tableLines(header, cells)) print(`  ${line}`);
@@ -52,29 +52,29 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   return isMet;
 }
 
-interface Measured {
+interface CheckTiming {
   readonly ms: number;
   readonly onePassMs: number;
   readonly verdict: string;
 }
 
-function measure(options: KvHistoryOptions): Measured {
+function measure(options: KvHistoryOptions): CheckTiming {
   const history = kvHistory(options);
   let verdict = '';
   const times = Array.from({ length: rounds }, () =>
-    processorMs(() => {
+    cpuTimeMs(() => {
       ({ verdict } = checkLinearizable(history, kv));
     }),
   );
   const passes = 20;
-  const passesMs = processorMs(() => {
-    for (let i = 0; i < passes; i++) goThrough(history);
+  const passesMs = cpuTimeMs(() => {
+    for (let i = 0; i < passes; i++) applyAll(history);
   });
   return { ms: median(times), onePassMs: passesMs / passes, verdict };
 }
 
 /** Measures CPU time, which is less sensitive to other load than wall time. */
-function processorMs(work: () => void): number {
+function cpuTimeMs(work: () => void): number {
   const before = process.cpuUsage();
   work();
   const { user, system } = process.cpuUsage(before);
@@ -82,7 +82,7 @@ function processorMs(work: () => void): number {
 }
 
 /** The baseline: applies every operation once to the state of its key. */
-function goThrough(history: ReturnType<typeof kvHistory>): void {
+function applyAll(history: ReturnType<typeof kvHistory>): void {
   const states = new Map<string, string | null>();
   for (const { input } of history) {
     const next = kv.step(states.get(input.key) ?? null, input);

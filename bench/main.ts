@@ -17,9 +17,9 @@ import { run as stackSize } from './size/stackSize.js';
 import { run as transactions } from './transactions/transactions.js';
 
 /** Prints its tables, and returns whether every target was met. Throws if the measurement fails. */
-type Section = (print: (line: string) => void, size?: number) => Promise<boolean>;
+type Benchmark = (print: (line: string) => void, size?: number) => Promise<boolean>;
 
-const sections: Readonly<Record<string, Section>> = {
+const benchmarks: Readonly<Record<string, Benchmark>> = {
   appendEntries,
   simulator,
   linearizability,
@@ -35,20 +35,20 @@ const sections: Readonly<Record<string, Section>> = {
   transactions,
 };
 
-async function main(given: readonly string[]): Promise<number> {
+async function main(args: readonly string[]): Promise<number> {
   const isSize = (argument: string) => /^[1-9]\d*$/u.test(argument);
-  const names = given.filter((argument) => !isSize(argument));
-  const size = given.filter(isSize).map(Number).at(-1);
-  const unknown = names.find((name) => !Object.hasOwn(sections, name));
-  if (unknown !== undefined) {
-    print(`Unknown benchmark ${unknown}: choose from ${Object.keys(sections).join(', ')}.`);
+  const names = args.filter((argument) => !isSize(argument));
+  const size = args.filter(isSize).map(Number).at(-1);
+  const unknownName = names.find((name) => !Object.hasOwn(benchmarks, name));
+  if (unknownName !== undefined) {
+    print(`Unknown benchmark ${unknownName}: choose from ${Object.keys(benchmarks).join(', ')}.`);
     return 1;
   }
   let exitCode = 0;
-  for (const name of names.length > 0 ? names : Object.keys(sections)) {
+  for (const name of names.length > 0 ? names : Object.keys(benchmarks)) {
     print(`== ${name}`);
     try {
-      if (!(await sections[name]!(print, size))) exitCode = 1;
+      if (!(await benchmarks[name]!(print, size))) exitCode = 1;
     } catch (error) {
       print((error as Error).message);
       exitCode = 1;

@@ -5,21 +5,24 @@ import { readFileSync } from 'node:fs';
 const ticksPerSecond = 100;
 
 /** Returns the total CPU time (user and system, all threads) of these processes, in seconds. */
-export function processorSeconds(pids: readonly number[]): number {
-  return pids.reduce((sum, pid) => sum + secondsOf(readFileSync(`/proc/${pid}/stat`, 'utf8')), 0);
+export function processCpuSeconds(pids: readonly number[]): number {
+  return pids.reduce(
+    (sum, pid) => sum + parseCpuSeconds(readFileSync(`/proc/${pid}/stat`, 'utf8')),
+    0,
+  );
 }
 
 /**
  * Parses user plus system time from /proc/<pid>/stat. The process name may contain spaces and
  * parentheses.
  */
-export function secondsOf(stat: string): number {
+export function parseCpuSeconds(stat: string): number {
   const fields = fieldsAfterName(stat);
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }
 
 /** Returns the busy time of all CPUs since boot, in seconds. */
-export function machineSeconds(): number {
+export function machineCpuSeconds(): number {
   const [user, nice, system, , , interrupts, softInterrupts] = readFileSync('/proc/stat', 'utf8')
     .split('\n', 1)[0]!
     .trim()

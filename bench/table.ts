@@ -5,21 +5,21 @@ export function tableLines(
   header: readonly string[],
   rows: readonly (readonly string[])[],
 ): string[] {
-  const all = [header, ...rows];
+  const allRows = [header, ...rows];
   const widths = header.map((_, column) =>
-    Math.max(...all.map((row) => (row[column] ?? '').length)),
+    Math.max(...allRows.map((row) => (row[column] ?? '').length)),
   );
-  const line = (row: readonly string[]) =>
+  const formatRow = (row: readonly string[]) =>
     row.map((cell, column) => align(cell, widths[column]!)).join('  ');
   const rule = widths.map((width) => '-'.repeat(width)).join('  ');
-  return [line(header), rule, ...rows.map(line)].map((text) => text.trimEnd());
+  return [formatRow(header), rule, ...rows.map(formatRow)].map((text) => text.trimEnd());
 }
 
 /**
  * Formats with three significant digits below 100, and otherwise as an integer with thousands
  * separators.
  */
-export function figure(value: number): string {
+export function formatNumber(value: number): string {
   if (!Number.isFinite(value)) return '-';
   if (value < 100) return value.toPrecision(3);
   return Math.round(value)

@@ -40,6 +40,6 @@ export interface Actions {
   merge(files: readonly string[], options: MergeOptions): Promise<void>;
   check(file: string, options: CheckOptions): Promise<void>;
   explore(options: ExploreOptions): Promise<void>;
-  mapreduce(order: MapReduceOrder): Promise<void>;
+  mapreduce(command: MapReduceOrder): Promise<void>;
   diagram(machine: string, options: DiagramOptions): Promise<void>;
 }

@@ -40,20 +40,20 @@ export class Workplace {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
   readonly #runs: CommandRun[] = [];
 
-  run(...words: readonly string[]): CommandRun {
-    return this.#begun(new CommandRun(this.folder, words));
+  run(...args: readonly string[]): CommandRun {
+    return this.#track(new CommandRun(this.folder, args));
   }
 
-  runScript(script: string, ...words: readonly string[]): CommandRun {
-    return this.#begun(new CommandRun(this.folder, words, [process.execPath, script]));
+  runScript(script: string, ...args: readonly string[]): CommandRun {
+    return this.#track(new CommandRun(this.folder, args, [process.execPath, script]));
   }
 
   /** Runs a shell command line. */
   runLine(line: string, env: NodeJS.ProcessEnv): CommandRun {
-    return this.#begun(new CommandRun(this.folder, [line], ['sh', '-c'], env));
+    return this.#track(new CommandRun(this.folder, [line], ['sh', '-c'], env));
   }
 
-  #begun(run: CommandRun): CommandRun {
+  #track(run: CommandRun): CommandRun {
     this.#runs.push(run);
     return run;
   }

@@ -26,9 +26,9 @@ describe('an input file', () => {
     ['UTF-8 with a BOM', [0xef, 0xbb, 0xbf], 'utf8'],
     ['UTF-16 with a BOM', [0xff, 0xfe], 'utf16le'],
     ['UTF-16 without a BOM', [], 'utf16le'],
-  ])('is decoded from %s', (_, mark, encoding) => {
+  ])('is decoded from %s', (_, bom, encoding) => {
     const path = join(folder, 'text');
-    writeFileSync(path, Buffer.from([...mark, ...Buffer.from('{"a":"ä"}', encoding)]));
+    writeFileSync(path, Buffer.from([...bom, ...Buffer.from('{"a":"ä"}', encoding)]));
     expect(inputText(path)).toBe('{"a":"ä"}');
   });
 

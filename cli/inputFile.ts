@@ -6,10 +6,10 @@ import { Refusal } from './refusal.js';
 import { verdictCodes } from './simulator/campaignReport.js';
 
 /** The default size limit: 16 MiB. */
-const usualBytesMax = 16 * 1_024 * 1_024;
-const pieceBytes = 1_048_576;
+const defaultBytesMax = 16 * 1_024 * 1_024;
+const chunkBytes = 1_048_576;
 /** Delay before a read from an empty non-blocking pipe is retried. */
-const emptyPipeMs = 10;
+const pipeRetryMs = 10;
 
 /** Returns a file's name for messages. `-` is standard input. */
 export function inputName(file: string): string {
@@ -17,29 +17,30 @@ export function inputName(file: string): string {
 }
 
 /** Reads a text file, or standard input for `-`. Throws a {@link Refusal} with exit code 2. */
-export function inputText(file: string, bytesMax = usualBytesMax): string {
-  const refused = (why: string, cause?: unknown) =>
-    new Refusal(`${inputName(file)}: ${why}`, { exitCode: verdictCodes.badInput, cause });
+export function inputText(file: string, bytesMax = defaultBytesMax): string {
+  const inputError = (reason: string, cause?: unknown) =>
+    new Refusal(`${inputName(file)}: ${reason}`, { exitCode: verdictCodes.badInput, cause });
   let bytes: Uint8Array | undefined;
   try {
-    bytes = bytesOf(file, bytesMax);
+    bytes = readBytes(file, bytesMax);
   } catch (error) {
     const { code = 'an error' } = error as NodeJS.ErrnoException;
-    const why = { ENOENT: 'there is no such file', EISDIR: 'it is a folder' }[code] ?? code;
-    throw refused(`${why}; name a file that can be read`, error);
+    const reason = { ENOENT: 'there is no such file', EISDIR: 'it is a folder' }[code] ?? code;
+    throw inputError(`${reason}; name a file that can be read`, error);
   }
-  if (bytes === undefined) throw refused(`it has more than ${bytesMax} bytes; give a part of it`);
+  if (bytes === undefined)
+    throw inputError(`it has more than ${bytesMax} bytes; give a part of it`);
   try {
     return new TextDecoder(likelyEncoding(bytes), { fatal: true }).decode(bytes);
   } catch (error) {
-    throw refused('it is no text in UTF-8 or UTF-16; save it as one of them', error);
+    throw inputError('it is no text in UTF-8 or UTF-16; save it as one of them', error);
   }
 }
 
 /** Calls `parse`, and converts a `BadInput` into a {@link Refusal} with exit code 2. */
-export function understood<T>(read: () => T): T {
+export function understood<T>(parse: () => T): T {
   try {
-    return read();
+    return parse();
   } catch (error) {
     if (!(error instanceof BadInput)) throw error;
     throw new Refusal(`${error.message}; docs/formats.md describes the format`, {
@@ -50,33 +51,33 @@ export function understood<T>(read: () => T): T {
 }
 
 /** Reads the whole file. Returns undefined if it is larger than `bytesMax`. */
-function bytesOf(file: string, bytesMax: number): Uint8Array | undefined {
-  const handle = file === '-' ? 0 : openSync(file, 'r');
+function readBytes(file: string, bytesMax: number): Uint8Array | undefined {
+  const descriptor = file === '-' ? 0 : openSync(file, 'r');
   try {
-    if (fstatSync(handle).size > bytesMax) return undefined;
-    const piece = new Uint8Array(pieceBytes);
-    const pieces: Uint8Array[] = [];
+    if (fstatSync(descriptor).size > bytesMax) return undefined;
+    const chunk = new Uint8Array(chunkBytes);
+    const chunks: Uint8Array[] = [];
     for (let length = 0; length <= bytesMax; ) {
-      const read = readPiece(handle, piece);
-      if (read === 0) return Buffer.concat(pieces);
-      pieces.push(piece.slice(0, read));
-      length += read;
+      const bytesRead = readChunk(descriptor, chunk);
+      if (bytesRead === 0) return Buffer.concat(chunks);
+      chunks.push(chunk.slice(0, bytesRead));
+      length += bytesRead;
     }
     return undefined;
   } finally {
-    if (handle !== 0) closeSync(handle);
+    if (descriptor !== 0) closeSync(descriptor);
   }
 }
 
 /** Returns the number of bytes read, or 0 at the end of the file. */
-function readPiece(handle: number, piece: Uint8Array): number {
+function readChunk(descriptor: number, chunk: Uint8Array): number {
   for (;;) {
     try {
-      return readSync(handle, piece);
+      return readSync(descriptor, chunk);
     } catch (error) {
       // A non-blocking pipe returns EAGAIN instead of waiting for data.
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, emptyPipeMs);
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pipeRetryMs);
     }
   }
 }

@@ -22,9 +22,9 @@ const actions: Actions = {
   changeShards: async (event, options) =>
     (await import('./cluster/shards/shards.js')).changeShards(event, options),
   recover: async (options) => (await import('./cluster/members/recover.js')).recover(options),
-  status: async (options) => (await import('./cluster/status.js')).status(options),
-  transfer: async (options) => (await import('./cluster/transfer.js')).transfer(options),
-  snapshot: async (options) => (await import('./cluster/snapshot.js')).snapshot(options),
+  status: async (options) => (await import('./cluster/status.js')).showStatus(options),
+  transfer: async (options) => (await import('./cluster/transfer.js')).transferLeadership(options),
+  snapshot: async (options) => (await import('./cluster/snapshot.js')).takeSnapshots(options),
   get: async (key, options) => (await import('./cluster/keyCommands.js')).getKey(key, options),
   set: async (key, value, options) =>
     (await import('./cluster/keyCommands.js')).setKey(key, value, options),
@@ -33,9 +33,9 @@ const actions: Actions = {
   merge: async (files, options) => (await import('./simulator/merge.js')).merge(files, options),
   check: async (file, options) => (await import('./simulator/check.js')).check(file, options),
   explore: async (options) => (await import('./simulator/explore.js')).explore(options),
-  mapreduce: async (order) => (await import('./mapReduce/mapReduce.js')).mapReduce(order),
-  diagram: async (what, options) => {
-    await (await import('./diagram/diagram.js')).diagram(what, options).catch(failed);
+  mapreduce: async (command) => (await import('./mapReduce/mapReduce.js')).mapReduce(command),
+  diagram: async (machine, options) => {
+    await (await import('./diagram/diagram.js')).diagram(machine, options).catch(reportError);
     // The user's module may have started timers or sockets that would keep the process alive.
     process.exit();
   },
@@ -47,13 +47,13 @@ function version(): string {
   return (JSON.parse(text) as { version: string }).version;
 }
 
-function failed(error: unknown): void {
+function reportError(error: unknown): void {
   if (error instanceof CommanderError) {
     // Commander has already printed its message. --help and --version throw with exit code 0.
     process.exitCode = error.exitCode === 0 ? 0 : exitCode.badUsage;
     return;
   }
-  const refusal = refusalOf(error);
+  const refusal = asCliError(error);
   process.exitCode = refusal?.exitCode ?? exitCode.failed;
   if (refusal !== undefined) {
     console.error(`raftchart: ${refusal.message}`);
@@ -69,27 +69,28 @@ function failed(error: unknown): void {
  * Returns the error as a `Refusal`, unless it is a bug in this program. Uncaught errors from a
  * user's module are not.
  */
-function refusalOf(error: unknown): Refusal | undefined {
+function asCliError(error: unknown): Refusal | undefined {
   if (error instanceof Refusal) return error;
-  const foreign = placed(error);
-  return foreign === error ? undefined : new Refusal((foreign as Error).message);
+  const userError = placed(error);
+  return userError === error ? undefined : new Refusal((userError as Error).message);
 }
 
 function main(): void {
   // Ignores EPIPE: a server must keep running after the reader of its output has exited.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   process.on('uncaughtException', (error) => {
-    failed(error);
+    reportError(error);
     process.exit();
   });
-  let isOver = false;
+  let isFinished = false;
   process.on('beforeExit', () => {
-    if (!isOver) failed(new Refusal('exiting early: a module awaits a promise that never settles'));
-    isOver = true;
+    if (!isFinished)
+      reportError(new Refusal('exiting early: a module awaits a promise that never settles'));
+    isFinished = true;
   });
-  const running = program(version(), actions).parseAsync().catch(failed);
+  const running = program(version(), actions).parseAsync().catch(reportError);
   void running.finally(() => {
-    isOver = true;
+    isFinished = true;
   });
 }
 

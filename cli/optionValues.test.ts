@@ -121,8 +121,8 @@ describe('kinds of faults', () => {
 describe('a part of a campaign', () => {
   it('is a number below the count of parts', () => {
     expect(shardValue('3/4')).toEqual({ index: 3, of: 4 });
-    for (const wrong of ['4/4', '1', '1/0', '-1/4', 'a/b']) {
-      expect(() => shardValue(wrong)).toThrow('Give the number of a part');
+    for (const invalid of ['4/4', '1', '1/0', '-1/4', 'a/b']) {
+      expect(() => shardValue(invalid)).toThrow('Give the number of a part');
     }
   });
 });
@@ -140,8 +140,8 @@ describe('sizes of simulated clusters', () => {
   it('are one size, or a range', () => {
     expect(clusterSizesValue('3')).toEqual([3]);
     expect(clusterSizesValue('3..5')).toEqual([3, 4, 5]);
-    for (const wrong of ['0', '8', '5..3', '1-7', '']) {
-      expect(() => clusterSizesValue(wrong)).toThrow('Give a size from 1 to 7');
+    for (const invalid of ['0', '8', '5..3', '1-7', '']) {
+      expect(() => clusterSizesValue(invalid)).toThrow('Give a size from 1 to 7');
     }
   });
 });

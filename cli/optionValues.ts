@@ -76,60 +76,60 @@ export function folderValue(text: string): string {
 /** Parses the first port of `start`, leaving room for the Redis and Raft ports of all servers. */
 export function basePortValue(text: string): number {
   const portMax = 65_535 - raftPortOffset - serversMax + 1;
-  return wholeNumber(text, 1, portMax);
+  return parseInteger(text, 1, portMax);
 }
 
 /** Parses the number of servers of `start`. */
 export function serverCountValue(text: string): number {
-  return wholeNumber(text, 1, serversMax);
+  return parseInteger(text, 1, serversMax);
 }
 
 /** Parses the number of groups of `start` and `init`. */
 export function groupCountValue(text: string): number {
-  return wholeNumber(text, 1, hostedGroupsMax);
+  return parseInteger(text, 1, hostedGroupsMax);
 }
 
 /** Parses the number of servers of `explore`. */
 export function exploredServersValue(text: string): number {
-  return wholeNumber(text, 1, serversExploredMax);
+  return parseInteger(text, 1, serversExploredMax);
 }
 
 /** Parses how long a stopping server waits for its clients. */
 export function drainMsValue(text: string): number {
-  return wholeNumber(text, 0, 600_000);
+  return parseInteger(text, 0, 600_000);
 }
 
 /** Parses the minimum election timeout. */
 export function electionTimeoutMsValue(text: string): number {
-  return wholeNumber(text, 40, 60_000);
+  return parseInteger(text, 40, 60_000);
 }
 
 /** Parses a positive count, such as of runs or states. */
 export function countValue(text: string): number {
-  return wholeNumber(text, 1, 999_999_999);
+  return parseInteger(text, 1, 999_999_999);
 }
 
 /** Parses the number of worker processes. */
 export function workersValue(text: string): number {
-  return wholeNumber(text, 1, workersMax);
+  return parseInteger(text, 1, workersMax);
 }
 
 /** Parses an upper bound, which may be 0. */
 export function boundValue(text: string): number {
-  return wholeNumber(text, 0, 999_999_999);
+  return parseInteger(text, 0, 999_999_999);
 }
 
 /** Seeds have at most nine digits. */
-const seeds = 1_000_000_000;
+const seedCount = 1_000_000_000;
 
 /** Parses a random seed. */
 export function seedValue(text: string): number {
-  return wholeNumber(text, 0, seeds - 1);
+  return parseInteger(text, 0, seedCount - 1);
 }
 
 /** Derives a default seed from the clock. It is always valid for `--seed`. */
 export function clockSeed(nowMs = Date.now()): number {
-  return nowMs % seeds;
+  return nowMs % seedCount;
 }
 
 /** Redis's units: `k` is 1,000 and `kb` is 1,024. */
@@ -162,7 +162,7 @@ export function amountValue(text: string): number {
 /** Parses the sizes of simulated clusters: `3` or `1..7`. */
 export function clusterSizesValue(text: string): readonly number[] {
   const [, from = '', to = from] = /^([1-7])(?:\.\.([1-7]))?$/u.exec(text) ?? [];
-  const sizes = Array.from({ length: 7 }, (_, at) => at + 1);
+  const sizes = Array.from({ length: 7 }, (_, i) => i + 1);
   const chosen = sizes.filter((size) => size >= Number(from) && size <= Number(to));
   if (from !== '' && chosen.length > 0) return chosen;
   throw new InvalidArgumentError('Give a size from 1 to 7, or a range such as 3..5.');
@@ -177,8 +177,8 @@ function kindsNamed(name: string): readonly FaultKind[] {
   if (Object.hasOwn(faults, name)) return [name as FaultKind];
   const row = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined;
   if (row?.kinds !== undefined) return row.kinds;
-  const known = Object.keys(faults).join(', ');
-  throw new InvalidArgumentError(`"${name}" is no kind of fault. The kinds are ${known}.`);
+  const validKinds = Object.keys(faults).join(', ');
+  throw new InvalidArgumentError(`"${name}" is no kind of fault. The kinds are ${validKinds}.`);
 }
 
 /** Parses `i/n`: part i of n, counted from 0. */
@@ -188,9 +188,9 @@ export function shardValue(text: string): { readonly index: number; readonly of:
   throw new InvalidArgumentError('Give the number of a part, from 0 on, and of how many: 0/4.');
 }
 
-function wholeNumber(text: string, min: number, max: number): number {
-  const number = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
-  if (number >= min && number <= max) return number;
+function parseInteger(text: string, min: number, max: number): number {
+  const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
+  if (value >= min && value <= max) return value;
   throw new InvalidArgumentError(`Give a whole number from ${min} to ${max}.`);
 }
 

@@ -3,16 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { type Actions, program } from './program.js';
 
 /** Parses `args` with stub actions, and returns the action called, its arguments and the output. */
-async function run(...words: string[]) {
-  const done: unknown[][] = [];
+async function run(...args: string[]) {
+  const calls: unknown[][] = [];
   let printed = '';
   const action =
     (name: string) =>
-    async (...given: unknown[]) =>
-      void done.push([name, ...given]);
+    async (...actionArgs: unknown[]) =>
+      void calls.push([name, ...actionArgs]);
   const names = ['start', 'init', 'serve', 'status', 'transfer', 'snapshot', 'recover'];
-  const more = ['listMembers', 'changeMembers', 'showShards', 'changeShards', 'get', 'set'];
-  const actions = Object.fromEntries([...names, ...more].map((name) => [name, action(name)]));
+  const extra = ['listMembers', 'changeMembers', 'showShards', 'changeShards', 'get', 'set'];
+  const actions = Object.fromEntries([...names, ...extra].map((name) => [name, action(name)]));
   const raftchart = program('1.2.3', actions as unknown as Actions);
   const write = (text: string) => void (printed += text);
   const commands = raftchart.commands.flatMap((command) => [command, ...command.commands]);
@@ -21,29 +21,29 @@ async function run(...words: string[]) {
   }
   let exitCode: number | undefined;
   try {
-    await raftchart.parseAsync(words, { from: 'user' });
+    await raftchart.parseAsync(args, { from: 'user' });
   } catch (error) {
     exitCode = (error as CommanderError).exitCode;
   }
-  return { action: done[0]?.[0], given: done[0]?.slice(1), printed, exitCode };
+  return { action: calls[0]?.[0], actionArgs: calls[0]?.slice(1), printed, exitCode };
 }
 
-const usualAddress = { host: '127.0.0.1', port: 7001 };
+const defaultAddress = { host: '127.0.0.1', port: 7001 };
 
 describe('the program', () => {
   it('starts three servers from port 7001 on, with their data in ./data', async () => {
-    const { action, given } = await run('start');
+    const { action, actionArgs } = await run('start');
     expect(action).toBe('start');
-    expect(given).toEqual([{ data: './data', port: 7001, servers: 3, cluster: 'main' }]);
+    expect(actionArgs).toEqual([{ data: './data', port: 7001, servers: 3, cluster: 'main' }]);
   });
 
   it('passes the identity and addresses of a server to serve', async () => {
-    const own =
+    const baseArgs =
       'serve --id s1 --servers s1=h:1,s2=h:2 --data d --bootstrap --cluster c --password p';
     const addresses = '--redis 0.0.0.0:6379 --listen 0.0.0.0:1';
-    const { action, given } = await run(...own.split(' '), ...addresses.split(' '));
+    const { action, actionArgs } = await run(...baseArgs.split(' '), ...addresses.split(' '));
     expect(action).toBe('serve');
-    expect(given).toEqual([
+    expect(actionArgs).toEqual([
       {
         id: 's1',
         servers: { s1: 'h:1', s2: 'h:2' },
@@ -60,31 +60,31 @@ describe('the program', () => {
 
   it.each(['--bootstrap', '--found'])('bootstraps a server with %s', async (flag) => {
     const serve = (args: string) => run(...`serve --id s1 --data d ${flag} ${args}`.split(' '));
-    const { given } = await serve('--servers s1=h:1 --groups 2');
-    expect(given?.[0]).toMatchObject({ bootstrap: true, groups: 2 });
+    const { actionArgs } = await serve('--servers s1=h:1 --groups 2');
+    expect(actionArgs?.[0]).toMatchObject({ bootstrap: true, groups: 2 });
     expect((await serve('--listen h:1')).printed).toContain('--bootstrap needs --servers');
     expect((await serve('--listen h:1 --join h:2')).printed).toContain('cannot be used with');
     expect((await serve('--help')).printed).toMatch(/--found +alias of --bootstrap/u);
   });
 
   it('serves as a joining server, or with the members stored in the folder', async () => {
-    const own = 'serve --id s4 --data d';
-    const more = '--join h:1,h:2 --listen 0.0.0.0:3 --address h:3';
-    const { given } = await run(...own.split(' '), ...more.split(' '));
-    const at = (host: string, port: number) => ({ host, port });
-    expect(given?.[0]).toMatchObject({
-      join: [at('h', 1), at('h', 2)],
-      listen: at('0.0.0.0', 3),
-      address: at('h', 3),
+    const baseArgs = 'serve --id s4 --data d';
+    const extra = '--join h:1,h:2 --listen 0.0.0.0:3 --address h:3';
+    const { actionArgs } = await run(...baseArgs.split(' '), ...extra.split(' '));
+    const address = (host: string, port: number) => ({ host, port });
+    expect(actionArgs?.[0]).toMatchObject({
+      join: [address('h', 1), address('h', 2)],
+      listen: address('0.0.0.0', 3),
+      address: address('h', 3),
     });
-    expect((await run(...own.split(' '))).given?.[0]).not.toHaveProperty('servers');
+    expect((await run(...baseArgs.split(' '))).actionArgs?.[0]).not.toHaveProperty('servers');
   });
 
   it('passes TLS files, a token and timeouts to serve', async () => {
-    const own = 'serve --id s1 --servers s1=h:1 --data d --tls-ca a --tls-cert b --tls-key c';
-    const more = '--tls-client-ca d --client-token-file e --drain-ms 0 --election-timeout-ms 1000';
-    const { given } = await run(...own.split(' '), ...more.split(' '));
-    expect(given?.[0]).toMatchObject({
+    const baseArgs = 'serve --id s1 --servers s1=h:1 --data d --tls-ca a --tls-cert b --tls-key c';
+    const extra = '--tls-client-ca d --client-token-file e --drain-ms 0 --election-timeout-ms 1000';
+    const { actionArgs } = await run(...baseArgs.split(' '), ...extra.split(' '));
+    expect(actionArgs?.[0]).toMatchObject({
       tlsCa: 'a',
       tlsCert: 'b',
       tlsKey: 'c',
@@ -94,30 +94,30 @@ describe('the program', () => {
       electionTimeoutMs: 1_000,
     });
     const plain = 'serve --id s1 --servers s1=h:1 --data d --plain-text-beyond-loopback';
-    expect((await run(...plain.split(' '))).given?.[0]).toMatchObject({
+    expect((await run(...plain.split(' '))).actionArgs?.[0]).toMatchObject({
       plainTextBeyondLoopback: true,
     });
   });
 
   it('parses init, transfer, snapshot and status', async () => {
-    const own = 'init --id s1 --servers s1=h:1 --data d --cluster c';
-    expect(await run(...own.split(' '))).toMatchObject({
+    const baseArgs = 'init --id s1 --servers s1=h:1 --data d --cluster c';
+    expect(await run(...baseArgs.split(' '))).toMatchObject({
       action: 'init',
-      given: [{ id: 's1', servers: { s1: 'h:1' }, data: 'd', cluster: 'c' }],
+      actionArgs: [{ id: 's1', servers: { s1: 'h:1' }, data: 'd', cluster: 'c' }],
     });
     const connect = [{ host: 'h', port: 1 }];
     const transfer = await run('transfer', '--to', 's2', '--connect', 'h:1');
-    expect(transfer).toMatchObject({ action: 'transfer', given: [{ to: 's2', connect }] });
+    expect(transfer).toMatchObject({ action: 'transfer', actionArgs: [{ to: 's2', connect }] });
     const snapshot = await run('snapshot', '--connect', 'h:1');
-    expect(snapshot).toMatchObject({ action: 'snapshot', given: [{ connect }] });
+    expect(snapshot).toMatchObject({ action: 'snapshot', actionArgs: [{ connect }] });
     const status = await run('status', '--json', '--watch', '--connect', 'h:1');
-    expect(status.given).toEqual([{ json: true, watch: true, connect }]);
+    expect(status.actionArgs).toEqual([{ json: true, watch: true, connect }]);
   });
 
   it('accepts a loss in recover only with --accept-loss', async () => {
-    expect(await run('recover', '--data', 'd')).toMatchObject({ given: [{ data: 'd' }] });
-    const { given } = await run('recover', '--data', 'd', '--accept-loss', '--json');
-    expect(given).toEqual([{ data: 'd', acceptLoss: true, json: true }]);
+    expect(await run('recover', '--data', 'd')).toMatchObject({ actionArgs: [{ data: 'd' }] });
+    const { actionArgs } = await run('recover', '--data', 'd', '--accept-loss', '--json');
+    expect(actionArgs).toEqual([{ data: 'd', acceptLoss: true, json: true }]);
   });
 
   it('lists members, and turns each member command into one change', async () => {
@@ -128,20 +128,20 @@ describe('the program', () => {
       ['replace s3 s4=h:4', { add: { s4: 'h:4' }, remove: ['s3'] }],
       ['move s3=h:5', { move: { s3: 'h:5' } }],
     ];
-    for (const [words, change] of changes) {
-      const { action, given } = await run('member', ...words.split(' '), '--connect', 'h:1');
-      expect([action, given]).toEqual(['changeMembers', [change, { connect }]]);
+    for (const [args, change] of changes) {
+      const { action, actionArgs } = await run('member', ...args.split(' '), '--connect', 'h:1');
+      expect([action, actionArgs]).toEqual(['changeMembers', [change, { connect }]]);
     }
-    const { action, given } = await run('member', 'list', '--json', '--connect', 'h:1');
-    expect([action, given]).toEqual(['listMembers', [{ json: true, connect }]]);
+    const { action, actionArgs } = await run('member', 'list', '--json', '--connect', 'h:1');
+    expect([action, actionArgs]).toEqual(['listMembers', [{ json: true, connect }]]);
   });
 
   it('starts and bootstraps servers with several groups', async () => {
-    expect((await run('start', '--groups', '3')).given?.[0]).toMatchObject({ groups: 3 });
-    const own = 'init --id s1 --servers s1=h:1 --data d --groups 2 --cluster main'.split(' ');
-    expect((await run(...own)).given?.[0]).toMatchObject({ groups: 2 });
+    expect((await run('start', '--groups', '3')).actionArgs?.[0]).toMatchObject({ groups: 3 });
+    const baseArgs = 'init --id s1 --servers s1=h:1 --data d --groups 2 --cluster main'.split(' ');
+    expect((await run(...baseArgs)).actionArgs?.[0]).toMatchObject({ groups: 2 });
     const other = 'serve --id s1 --servers s1=h:1 --data d --bootstrap --cluster main/2'.split(' ');
-    expect((await run(...other)).given?.[0]).toMatchObject({ cluster: 'main/2' });
+    expect((await run(...other)).actionArgs?.[0]).toMatchObject({ cluster: 'main/2' });
   });
 
   it('shows groups, and changes how the slots are divided among them', async () => {
@@ -153,22 +153,22 @@ describe('the program', () => {
       ['move 7 main/2', { type: 'move', first: 7, last: 7, group: 'main/2' }],
       ['move 0-99 main', { type: 'move', first: 0, last: 99, group: 'main' }],
     ];
-    for (const [words, change] of changes) {
-      const { action, given } = await run('shards', ...words.split(' '), '--connect', 'h:1');
-      expect([action, given]).toEqual(['changeShards', [change, { connect }]]);
+    for (const [args, change] of changes) {
+      const { action, actionArgs } = await run('shards', ...args.split(' '), '--connect', 'h:1');
+      expect([action, actionArgs]).toEqual(['changeShards', [change, { connect }]]);
     }
-    const { action, given } = await run('shards', 'status', '--json', '--connect', 'h:1');
-    expect([action, given]).toEqual(['showShards', [{ json: true, connect }]]);
+    const { action, actionArgs } = await run('shards', 'status', '--json', '--connect', 'h:1');
+    expect([action, actionArgs]).toEqual(['showShards', [{ json: true, connect }]]);
   });
 
   it('connects to the default addresses unless --connect is given', async () => {
-    expect((await run('get', 'k')).given).toEqual(['k', { connect: usualAddress }]);
+    expect((await run('get', 'k')).actionArgs).toEqual(['k', { connect: defaultAddress }]);
     const connect = { host: '::1', port: 1 };
-    const { given } = await run('set', 'k', 'v', '--connect', '[::1]:1');
-    expect(given).toEqual(['k', 'v', { connect }]);
-    const usual = [7001, 7002, 7003].map((port) => ({ host: '127.0.0.1', port }));
-    expect((await run('status')).given).toEqual([{ connect: usual }]);
-    expect((await run('get', '--', '--key')).given?.[0]).toBe('--key');
+    const { actionArgs } = await run('set', 'k', 'v', '--connect', '[::1]:1');
+    expect(actionArgs).toEqual(['k', 'v', { connect }]);
+    const defaultAddresses = [7001, 7002, 7003].map((port) => ({ host: '127.0.0.1', port }));
+    expect((await run('status')).actionArgs).toEqual([{ connect: defaultAddresses }]);
+    expect((await run('get', '--', '--key')).actionArgs?.[0]).toBe('--key');
   });
 
   it.each([
@@ -213,8 +213,8 @@ describe('the program', () => {
     [['replay', 'f', '--guards'], '--guards is for the trace: give --json'],
     [['get'], "missing required argument 'key'"],
     [['get', 'a', 'b'], 'too many arguments'],
-  ])('rejects %j with a reason prefixed by its name', async (words, reason) => {
-    const { action, printed, exitCode } = await run(...words);
+  ])('rejects %j with a reason prefixed by its name', async (args, reason) => {
+    const { action, printed, exitCode } = await run(...args);
     expect(action).toBeUndefined();
     expect(printed).toContain(reason);
     expect(printed).toMatch(/^raftchart: /u);
@@ -250,7 +250,7 @@ describe('the program', () => {
   it('does not show a password from the environment in the help', async () => {
     process.env['RAFTCHART_PASSWORD'] = 'secret';
     try {
-      expect((await run('get', 'k')).given?.[1]).toMatchObject({ password: 'secret' });
+      expect((await run('get', 'k')).actionArgs?.[1]).toMatchObject({ password: 'secret' });
       expect((await run('get', '--help')).printed).not.toContain('secret');
     } finally {
       delete process.env['RAFTCHART_PASSWORD'];

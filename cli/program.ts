@@ -6,7 +6,7 @@ import { Command, Option } from 'commander';
 import type { Actions } from './actions.js';
 import type { InitOptions } from './cluster/init.js';
 import type { KeyOptions } from './cluster/keyCommands.js';
-import { addMember } from './cluster/members/memberCommands.js';
+import { addMemberCommands } from './cluster/members/memberCommands.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
 import { addServerProtection, assertWholeTls } from './cluster/protection.js';
 import type { ServeOptions } from './cluster/serve.js';
@@ -17,7 +17,7 @@ import {
   namingServers,
   serverCommand,
 } from './cluster/serverCommand.js';
-import { addShards } from './cluster/shards/shardsCommands.js';
+import { addShardsCommands } from './cluster/shards/shardsCommands.js';
 import type { StartOptions } from './cluster/startCluster.js';
 import type { StatusOptions } from './cluster/status.js';
 import type { TransferOptions } from './cluster/transfer.js';
@@ -43,13 +43,13 @@ import { addSimulating } from './simulator/simulatingCommands.js';
 
 export type { Actions } from './actions.js';
 
-const exitCodes =
+const exitCodesHelp =
   'Exit codes: 0 success, 1 failure or violated invariant, 2 wrong usage or input, 3 ' +
   'undecided.';
 
 /** The Redis addresses that `start` uses by default. */
-const usualAddress = '127.0.0.1:7001';
-const usualAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
+const defaultAddress = '127.0.0.1:7001';
+const defaultAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 
 /** Builds the parser. It throws a CommanderError instead of exiting the process. */
 export function program(version: string, actions: Actions): Command {
@@ -60,7 +60,7 @@ export function program(version: string, actions: Actions): Command {
     .version(version, '--version', 'print the version')
     .helpCommand('help [command]', 'show the help of a command')
     .helpOption('show this help', 'print this')
-    .addHelpText('after', `\n${exitCodes}`)
+    .addHelpText('after', `\n${exitCodesHelp}`)
     .exitOverride()
     // Subcommands inherit these settings, so they must be set first.
     .configureOutput({
@@ -69,9 +69,9 @@ export function program(version: string, actions: Actions): Command {
   addStart(raftchart, actions);
   addInit(raftchart, actions);
   addServe(raftchart, actions);
-  addOperating(raftchart, actions);
-  addMember(raftchart, actions, reaching);
-  addShards(raftchart, actions, reaching);
+  addAdminCommands(raftchart, actions);
+  addMemberCommands(raftchart, actions, addConnectOptions);
+  addShardsCommands(raftchart, actions, addConnectOptions);
   addRecover(raftchart, actions);
   addKeyCommands(raftchart, actions);
   addSimulating(raftchart, actions);
@@ -99,19 +99,19 @@ function addStart(raftchart: Command, actions: Actions): void {
       groupCountValue,
     )
     .option('--cluster <name>', 'name of the cluster', serverIdValue, 'main')
-    .addOption(redisCluster())
-    .addOption(maxMemory('memory limit for the data of each server'))
-    .addOption(password('password for Redis clients (AUTH)'))
+    .addOption(redisClusterOption())
+    .addOption(maxMemoryOption('memory limit for the data of each server'))
+    .addOption(passwordOption('password for Redis clients (AUTH)'))
     .action((options: StartOptions) => actions.start(options));
 }
 
-const redisCluster = () =>
+const redisClusterOption = () =>
   new Option('--redis-cluster', 'behave like Redis Cluster: clients must be cluster-aware');
 
 function addInit(raftchart: Command, actions: Actions): void {
   const description = 'bootstrap one server of a new cluster, without starting it';
   namingServers(serverCommand(raftchart, 'init', description))
-    .addOption(hostingGroups())
+    .addOption(groupsOption())
     .action((options: InitOptions, command: Command) => {
       assertNamed(options, command);
       return actions.init(options);
@@ -126,19 +126,26 @@ function addServe(raftchart: Command, actions: Actions): void {
         'takes precedence once the members have changed',
       serversValue,
     )
-    .addOption(usual('--redis <address>', 'address for Redis clients', addressValue, usualAddress))
+    .addOption(
+      optionWithDefault(
+        '--redis <address>',
+        'address for Redis clients',
+        addressValue,
+        defaultAddress,
+      ),
+    )
     .option(
       '--listen <address>',
       'address to listen on for other servers; default: its address in --servers',
       addressValue,
     )
-    .addOption(redisCluster())
-    .addOption(password('password for Redis clients (AUTH)'))
+    .addOption(redisClusterOption())
+    .addOption(passwordOption('password for Redis clients (AUTH)'))
     .option(
       '--redis-without-password',
       'accept Redis clients from other machines without a password: they have full control',
     )
-    .addOption(maxMemory('memory limit for the data'))
+    .addOption(maxMemoryOption('memory limit for the data'))
     .option(
       '--drain-ms <ms>',
       'when stopping, wait up to this long for Redis clients',
@@ -151,18 +158,20 @@ function addServe(raftchart: Command, actions: Actions): void {
       electionTimeoutMsValue,
     )
     .addOption(new Option('--supervised').hideHelp());
-  addServerProtection(beginning(serve)).action((options: ServeOptions, command: Command) => {
-    assertNamed(options, command);
-    assertReachable(options, command);
-    assertWholeTls(options, command);
-    return actions.serve(options);
-  });
+  addServerProtection(addFirstStartOptions(serve)).action(
+    (options: ServeOptions, command: Command) => {
+      assertNamed(options, command);
+      assertFirstStartOptions(options, command);
+      assertWholeTls(options, command);
+      return actions.serve(options);
+    },
+  );
 }
 
 /** Adds the options for a server's first start: bootstrapping or joining. */
-function beginning(serve: Command): Command {
+function addFirstStartOptions(serve: Command): Command {
   return addBootstrapOption(serve)
-    .addOption(hostingGroups('with --bootstrap: '))
+    .addOption(groupsOption('with --bootstrap: '))
     .addOption(
       new Option('--join <addresses>', 'join the running cluster of these servers as a new server')
         .argParser(addressesValue)
@@ -176,7 +185,7 @@ function beginning(serve: Command): Command {
 }
 
 /** Fails with a usage error if the bootstrap or join options are incomplete. */
-function assertReachable(options: ServeOptions, command: Command): void {
+function assertFirstStartOptions(options: ServeOptions, command: Command): void {
   const { bootstrap, servers, join, address, listen, groups } = options;
   if (!bootstrap && groups !== undefined) command.error('error: --groups needs --bootstrap');
   if (bootstrap && servers === undefined) command.error('error: --bootstrap needs --servers');
@@ -187,28 +196,30 @@ function assertReachable(options: ServeOptions, command: Command): void {
   command.error(`error: other servers cannot connect to ${addressText(listen)}: add --address`);
 }
 
-function addOperating(raftchart: Command, actions: Actions): void {
-  const operating = (name: string, description: string): Command =>
-    reaching(raftchart.command(name).description(description));
-  operating('status', 'show the state of each server')
+function addAdminCommands(raftchart: Command, actions: Actions): void {
+  const adminCommand = (name: string, description: string): Command =>
+    addConnectOptions(raftchart.command(name).description(description));
+  adminCommand('status', 'show the state of each server')
     .option('--json', 'print one JSON document (with --watch: one per line)')
     .option('--watch', 'repeat every second, until Ctrl-C')
     .action((options: StatusOptions) => actions.status(options));
-  operating('transfer', 'transfer leadership to another server')
+  adminCommand('transfer', 'transfer leadership to another server')
     .option('--to <id>', 'the new leader; default: the server with the longest log', serverIdValue)
     .option('--group <name>', 'the group, such as main/2; default: the first', groupValue)
     .action((options: TransferOptions) => actions.transfer(options));
-  operating('snapshot', 'make the servers write a snapshot of their state now').action(
+  adminCommand('snapshot', 'make the servers write a snapshot of their state now').action(
     (options: ServersOptions) => actions.snapshot(options),
   );
 }
 
 /** Adds the options of a command that queries all servers. */
-function reaching(command: Command): Command {
-  const where = 'Redis addresses of the servers';
+function addConnectOptions(command: Command): Command {
+  const description = 'Redis addresses of the servers';
   return command
-    .addOption(usual('--connect <addresses>', where, addressesValue, usualAddresses))
-    .addOption(password('password of the servers'));
+    .addOption(
+      optionWithDefault('--connect <addresses>', description, addressesValue, defaultAddresses),
+    )
+    .addOption(passwordOption('password of the servers'));
 }
 
 function addRecover(raftchart: Command, actions: Actions): void {
@@ -231,9 +242,14 @@ function addKeyCommands(raftchart: Command, actions: Actions): void {
       .command(usage)
       .description(description)
       .addOption(
-        usual('--connect <address>', 'Redis address of any server', addressValue, usualAddress),
+        optionWithDefault(
+          '--connect <address>',
+          'Redis address of any server',
+          addressValue,
+          defaultAddress,
+        ),
       )
-      .addOption(password('password of the server'));
+      .addOption(passwordOption('password of the server'));
   keyCommand('get <key>', 'print the value of a key').action((key: string, options: KeyOptions) =>
     actions.get(key, options),
   );
@@ -243,14 +259,14 @@ function addKeyCommands(raftchart: Command, actions: Actions): void {
 }
 
 /** Returns the `--groups` option for a server that is being bootstrapped. */
-function hostingGroups(when = ''): Option {
+function groupsOption(helpPrefix = ''): Option {
   const ports = 'each additional group uses a port 10 above the previous one';
-  const text = `${when}number of Raft groups that share the keys; ${ports}`;
+  const text = `${helpPrefix}number of Raft groups that share the keys; ${ports}`;
   return new Option('--groups <number>', text).argParser(groupCountValue);
 }
 
 /** Returns an option whose help shows the default as it would be typed. */
-function usual(
+function optionWithDefault(
   flags: string,
   text: string,
   parse: (value: string) => unknown,
@@ -259,13 +275,13 @@ function usual(
   return new Option(flags, text).argParser(parse).default(parse(value), value);
 }
 
-function maxMemory(what: string): Option {
-  const rest = 'writes beyond it are rejected; 0: no limit; default: based on available memory';
-  return new Option('--maxmemory <size>', `${what}, such as 1gb; ${rest}`).argParser(
+function maxMemoryOption(description: string): Option {
+  const details = 'writes beyond it are rejected; 0: no limit; default: based on available memory';
+  return new Option('--maxmemory <size>', `${description}, such as 1gb; ${details}`).argParser(
     memorySizeValue,
   );
 }
 
-function password(description: string): Option {
+function passwordOption(description: string): Option {
   return new Option('--password <password>', description).env('RAFTCHART_PASSWORD');
 }

@@ -2,9 +2,9 @@
 import { oneLine } from '../actors/oneLine.js';
 
 /** Longer messages are truncated. The CLI's own messages contain at most a few paths. */
-const lengthMax = 1000;
+const messageCharsMax = 1000;
 
-interface RefusalOptions extends ErrorOptions {
+interface CliErrorOptions extends ErrorOptions {
   /** Default: 1. */
   readonly exitCode?: number;
 }
@@ -14,28 +14,28 @@ export class Refusal extends Error {
   readonly exitCode: number;
 
   /** `line` should state what is wrong, where, and how to fix it. */
-  constructor(line: string, { exitCode = 1, ...options }: RefusalOptions = {}) {
-    super(oneLine(line, lengthMax), options);
+  constructor(line: string, { exitCode = 1, ...options }: CliErrorOptions = {}) {
+    super(oneLine(line, messageCharsMax), options);
     this.name = 'Refusal';
     this.exitCode = exitCode;
   }
 }
 
 /** Maps the option names in library errors to the corresponding CLI flags. */
-const optionNames = {
+const flagsByOptionName = {
   plainTextBeyondLoopback: '--plain-text-beyond-loopback',
   noPasswordBeyondLoopback: '--redis-without-password',
   'tls (ca, cert and key)': '--tls-ca, --tls-cert and --tls-key',
 } as const;
 
-function asTyped(line: string): string {
-  const typed = (text: string, [name, option]: readonly [string, string]) =>
+function withCliFlags(line: string): string {
+  const replaceName = (text: string, [name, option]: readonly [string, string]) =>
     text.replaceAll(name, option);
-  return Object.entries(optionNames).reduce(typed, line);
+  return Object.entries(flagsByOptionName).reduce(replaceName, line);
 }
 
 /** Rethrows a library error, whose message is meant for users, as a {@link Refusal}. */
 export function refuse(error: unknown): never {
   const line = error instanceof Error ? error.message : String(error);
-  throw new Refusal(asTyped(line), { cause: error });
+  throw new Refusal(withCliFlags(line), { cause: error });
 }

@@ -4,22 +4,22 @@
  */
 import { connect, type Socket } from 'node:net';
 import { percentile } from '../percentile.js';
-import { type Drive, type Load, type Stop, silenceMsMax } from './load.js';
+import { type Load, type LoadResult, responseTimeoutMs, type StopCondition } from './load.js';
 
 /** The protocol-specific part of one connection. Times are in ms. */
 export interface LoadProtocol {
   /** Bytes to send before the first request. */
-  readonly greeting?: Uint8Array;
+  readonly preface?: Uint8Array;
   /**
    * Encodes up to `count` requests that start now, and returns how many it encoded. The bytes must
    * not be modified afterwards.
    */
-  requests(count: number, nowMs: number): { bytes: Uint8Array; count: number };
+  encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number };
   /**
    * Calls `onResponse` with the start time of each request that `chunk` completes, and returns any
    * control frames to send. Throws if an operation failed. `chunk` is overwritten afterwards.
    */
-  receive(chunk: Uint8Array, answered: (beganMs: number) => void): Uint8Array | undefined;
+  receive(chunk: Uint8Array, onResponse: (startMs: number) => void): Uint8Array | undefined;
 }
 
 /** Opens `connections` to a loopback port, and divides `outstanding` evenly among them. */
@@ -27,7 +27,7 @@ export async function openClosedLoop(
   port: number,
   connections: number,
   outstanding: number,
-  protocol: () => LoadProtocol,
+  createProtocol: () => LoadProtocol,
 ): Promise<Load> {
   const loop = new ClosedLoop();
   const shares = Array.from(
@@ -36,7 +36,7 @@ export async function openClosedLoop(
   );
   try {
     for (const share of shares.filter((share) => share > 0)) {
-      await loop.connect(port, protocol(), share);
+      await loop.connect(port, createProtocol(), share);
     }
   } catch (error) {
     loop.close();
@@ -45,30 +45,30 @@ export async function openClosedLoop(
   return loop;
 }
 
-interface Connection {
+interface LoadConnection {
   readonly socket: Socket;
   readonly protocol: LoadProtocol;
-  readonly share: number;
+  readonly outstanding: number;
 }
 
 /** The state of a run in progress. */
-interface Running {
+interface ActiveRun {
   stopAtMs: number;
   readonly operationsMax: number;
   readonly latenciesMs: number[];
-  begun: number;
-  done(error: Error | undefined): void;
+  sentCount: number;
+  finish(error: Error | undefined): void;
 }
 
 const receiveBytes = 64 * 1024;
 
 class ClosedLoop implements Load {
-  readonly #connections: Connection[] = [];
-  #running: Running | undefined;
+  readonly #connections: LoadConnection[] = [];
+  #activeRun: ActiveRun | undefined;
   #failure: Error | undefined;
-  #heardAtMs = 0;
+  #lastReceivedMs = 0;
 
-  connect(port: number, protocol: LoadProtocol, share: number): Promise<void> {
+  connect(port: number, protocol: LoadProtocol, outstanding: number): Promise<void> {
     return new Promise((resolve, reject) => {
       // Reuses one receive buffer; Node would allocate a new one for every read.
       const onread = {
@@ -79,7 +79,7 @@ class ClosedLoop implements Load {
         },
       };
       const socket = connect({ host: '127.0.0.1', port, noDelay: true, onread });
-      const connection = { socket, protocol, share };
+      const connection = { socket, protocol, outstanding };
       this.#connections.push(connection);
       socket.once('error', reject);
       socket.on('error', ({ message }) => this.#fail(new Error(`port ${port}: ${message}`)));
@@ -87,18 +87,18 @@ class ClosedLoop implements Load {
         this.#fail(new Error(`port ${port}: the server closed the connection`)),
       );
       socket.once('connect', () => {
-        if (protocol.greeting !== undefined) socket.write(protocol.greeting);
+        if (protocol.preface !== undefined) socket.write(protocol.preface);
         resolve();
       });
     });
   }
 
-  async drive(stop: Stop): Promise<Drive> {
-    const beganMs = performance.now();
+  async run(stopCondition: StopCondition): Promise<LoadResult> {
+    const startMs = performance.now();
     const cpuBefore = process.cpuUsage();
-    const latenciesMs = await this.#drive(stop, beganMs);
+    const latenciesMs = await this.#collectLatencies(stopCondition, startMs);
     const { user, system } = process.cpuUsage(cpuBefore);
-    const seconds = (performance.now() - beganMs) / 1000;
+    const seconds = (performance.now() - startMs) / 1000;
     const sorted = Float64Array.from(latenciesMs).sort();
     return {
       operations: sorted.length,
@@ -114,71 +114,74 @@ class ClosedLoop implements Load {
     for (const { socket } of this.#connections) socket.destroy();
   }
 
-  #drive(stop: Stop, beganMs: number): Promise<number[]> {
+  #collectLatencies(stopCondition: StopCondition, startMs: number): Promise<number[]> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
-      const running: Running = {
-        stopAtMs: 'ms' in stop ? beganMs + stop.ms : Number.POSITIVE_INFINITY,
-        operationsMax: 'operations' in stop ? stop.operations : Number.POSITIVE_INFINITY,
+      const activeRun: ActiveRun = {
+        stopAtMs: 'ms' in stopCondition ? startMs + stopCondition.ms : Number.POSITIVE_INFINITY,
+        operationsMax:
+          'operations' in stopCondition ? stopCondition.operations : Number.POSITIVE_INFINITY,
         latenciesMs: [],
-        begun: 0,
-        done: (error) => {
-          clearInterval(watch);
-          this.#running = undefined;
-          if (error === undefined) resolve(running.latenciesMs);
+        sentCount: 0,
+        finish: (error) => {
+          clearInterval(timeoutTimer);
+          this.#activeRun = undefined;
+          if (error === undefined) resolve(activeRun.latenciesMs);
           else reject(error);
         },
       };
-      const end = () => void (running.stopAtMs = 0);
-      if ('ended' in stop) stop.ended.then(end, end);
-      this.#running = running;
-      this.#heardAtMs = beganMs;
-      const watch = setInterval(() => this.#watch(), silenceMsMax / 10);
-      for (const connection of this.#connections) this.#begin(connection, connection.share);
+      const stopSending = () => void (activeRun.stopAtMs = 0);
+      if ('ended' in stopCondition) stopCondition.ended.then(stopSending, stopSending);
+      this.#activeRun = activeRun;
+      this.#lastReceivedMs = startMs;
+      const timeoutTimer = setInterval(() => this.#checkTimeout(), responseTimeoutMs / 10);
+      for (const connection of this.#connections)
+        this.#sendRequests(connection, connection.outstanding);
     });
   }
 
-  #receive(connection: Connection, chunk: Uint8Array): void {
+  #receive(connection: LoadConnection, chunk: Uint8Array): void {
     const nowMs = performance.now();
-    this.#heardAtMs = nowMs;
-    const latenciesMs = this.#running?.latenciesMs ?? [];
-    const before = latenciesMs.length;
+    this.#lastReceivedMs = nowMs;
+    const latenciesMs = this.#activeRun?.latenciesMs ?? [];
+    const countBefore = latenciesMs.length;
     try {
-      const reply = connection.protocol.receive(chunk, (beganMs) =>
-        latenciesMs.push(nowMs - beganMs),
+      const reply = connection.protocol.receive(chunk, (startMs) =>
+        latenciesMs.push(nowMs - startMs),
       );
       if (reply !== undefined) connection.socket.write(reply);
     } catch (error) {
       this.#fail(error as Error);
       return;
     }
-    this.#begin(connection, latenciesMs.length - before);
-    const running = this.#running;
-    if (running !== undefined && running.latenciesMs.length === running.begun)
-      running.done(undefined);
+    this.#sendRequests(connection, latenciesMs.length - countBefore);
+    const activeRun = this.#activeRun;
+    if (activeRun !== undefined && activeRun.latenciesMs.length === activeRun.sentCount)
+      activeRun.finish(undefined);
   }
 
   /** Sends up to `count` requests, unless the run is ending. */
-  #begin(connection: Connection, count: number): void {
-    const running = this.#running;
+  #sendRequests(connection: LoadConnection, count: number): void {
+    const activeRun = this.#activeRun;
     const nowMs = performance.now();
-    if (running === undefined || nowMs >= running.stopAtMs) return;
-    let left = Math.min(count, running.operationsMax - running.begun);
-    while (left > 0) {
-      const taken = connection.protocol.requests(left, nowMs);
-      connection.socket.write(taken.bytes);
-      running.begun += taken.count;
-      left -= taken.count;
+    if (activeRun === undefined || nowMs >= activeRun.stopAtMs) return;
+    let remaining = Math.min(count, activeRun.operationsMax - activeRun.sentCount);
+    while (remaining > 0) {
+      const batch = connection.protocol.encodeRequests(remaining, nowMs);
+      connection.socket.write(batch.bytes);
+      activeRun.sentCount += batch.count;
+      remaining -= batch.count;
     }
   }
 
-  #watch(): void {
-    const silentMs = performance.now() - this.#heardAtMs;
-    if (silentMs > silenceMsMax) this.#fail(new Error(`no response within ${silenceMsMax} ms`));
+  #checkTimeout(): void {
+    const silentMs = performance.now() - this.#lastReceivedMs;
+    if (silentMs > responseTimeoutMs)
+      this.#fail(new Error(`no response within ${responseTimeoutMs} ms`));
   }
 
   #fail(error: Error): void {
     this.#failure ??= error;
-    this.#running?.done(this.#failure);
+    this.#activeRun?.finish(this.#failure);
   }
 }

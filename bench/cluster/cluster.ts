@@ -4,19 +4,19 @@
  * run the same workloads in alternating rounds. All targets are ratios within one run.
  */
 import { makeBenchFolder } from '../benchProcess.js';
-import { figure, tableLines } from '../table.js';
+import { formatNumber, tableLines } from '../table.js';
 import { type Contender, etcdContender, raftchartContender } from './contender.js';
-import { showKill, showSyncs } from './durability.js';
+import { checkCrashRecovery, checkSyncs } from './durability.js';
 import { etcdVersion } from './etcdServers.js';
-import { type IdleCost, idleCost } from './idleCost.js';
-import { nameOf } from './measurement.js';
-import { type Ratio, ratioOf, type Target } from './ratio.js';
-import { takeTurns } from './takeTurns.js';
-import { keyCount } from './workload.js';
+import { type IdleCost, measureIdleCost } from './idleCost.js';
+import { workloadLabel } from './measurement.js';
+import { type Comparison, compareWithTarget, type RatioTarget } from './ratio.js';
+import { measureAlternately } from './takeTurns.js';
+import { benchKeyCount } from './workload.js';
 
 type Print = (line: string) => void;
 
-const targets: readonly Target[] = [
+const targets: readonly RatioTarget[] = [
   { kind: 'set', connections: 64, outstanding: 64, ratioMin: 1 },
   { kind: 'get', connections: 64, outstanding: 64, ratioMin: 1 },
   { kind: 'set', connections: 1, outstanding: 64, ratioMin: 2 },
@@ -44,7 +44,7 @@ export async function run(print: Print): Promise<boolean> {
   }
   print(`etcd ${version}, node ${process.version}`);
   const folder = makeBenchFolder();
-  const missed = await compare(
+  const missed = await compareContenders(
     await raftchartContender(folder),
     await etcdContender(folder),
     folder,
@@ -57,48 +57,48 @@ export async function run(print: Print): Promise<boolean> {
 /**
  * Runs all workloads, and returns a line for each target that `subject` misses against `baseline`.
  */
-export async function compare(
+export async function compareContenders(
   subject: Contender,
-  rival: Contender,
+  baseline: Contender,
   folder: string,
   print: Print,
 ): Promise<string[]> {
-  const both = [subject, rival];
+  const contenders = [subject, baseline];
   try {
     const { megabytes } = await prepare(subject, folder, print);
-    await prepare(rival, folder, print);
-    const ratios: Ratio[] = [];
+    await prepare(baseline, folder, print);
+    const ratios: Comparison[] = [];
     let otherCores = 0;
     for (const target of targets) {
-      const [own, other] = await takeTurns(both, target, print);
-      ratios.push(ratioOf(target, own!, other!));
-      otherCores = Math.max(otherCores, own!.otherCores, other!.otherCores);
+      const [subjectResult, baselineResult] = await measureAlternately(contenders, target, print);
+      ratios.push(compareWithTarget(target, subjectResult!, baselineResult!));
+      otherCores = Math.max(otherCores, subjectResult!.otherCores, baselineResult!.otherCores);
     }
-    printRatios(subject, rival, ratios, print);
+    printRatios(subject, baseline, ratios, print);
     if (otherCores > otherCoresMax) {
-      print(`Other processes used ${figure(otherCores)} cores: repeat on a quiet machine.`);
+      print(`Other processes used ${formatNumber(otherCores)} cores: repeat on a quiet machine.`);
     }
     const missed = ratios.flatMap((ratio) => ratio.missed ?? []);
     if (Math.max(...megabytes) < idleMegabytesMax) return missed;
     return [`missed: an idle server takes ${idleMegabytesMax} MB or more`, ...missed];
   } finally {
-    for (const contender of both) await contender.cluster.killAll();
+    for (const contender of contenders) await contender.cluster.killAll();
   }
 }
 
 /** Starts a contender, checks its durability and writes every key once. Returns its idle cost. */
 async function prepare(contender: Contender, folder: string, print: Print): Promise<IdleCost> {
   await contender.cluster.startAll({ bootstrap: true });
-  const idle = await idleCost(contender);
+  const idle = await measureIdleCost(contender);
   print(
-    `${contender.name}: idle servers use ${figure(idle.percent)} % of one processor ` +
+    `${contender.name}: idle servers use ${formatNumber(idle.cpuPercent)} % of one processor ` +
       `together, and ${idle.megabytes.map((size) => size.toFixed(0)).join(', ')} MB of memory`,
   );
-  await showSyncs(contender, folder, print);
-  await showKill(contender, print);
+  await checkSyncs(contender, folder, print);
+  await checkCrashRecovery(contender, print);
   const load = await contender.generator(1).open(await contender.cluster.leaderPort(), 'set', 64);
   try {
-    await load.drive({ operations: keyCount });
+    await load.run({ operations: benchKeyCount });
   } finally {
     load.close();
   }
@@ -107,17 +107,19 @@ async function prepare(contender: Contender, folder: string, print: Print): Prom
 
 function printRatios(
   subject: Contender,
-  rival: Contender,
-  ratios: readonly Ratio[],
+  baseline: Contender,
+  ratios: readonly Comparison[],
   print: Print,
 ): void {
-  const rows = ratios.map(({ target, bySpeed, byProcessor, missed }) => [
-    nameOf(target),
-    ...[bySpeed, byProcessor, target.ratioMin].map((ratio) => ratio.toFixed(2)),
-    missed === undefined ? 'met' : 'missed',
-  ]);
+  const rows = ratios.map(
+    ({ target, throughputRatio: bySpeed, cpuEfficiencyRatio: byProcessor, missed }) => [
+      workloadLabel(target),
+      ...[bySpeed, byProcessor, target.ratioMin].map((ratio) => ratio.toFixed(2)),
+      missed === undefined ? 'met' : 'missed',
+    ],
+  );
   const header = ['', 'operations/s', 'per server-CPU-s', 'at least', ''];
   print('');
-  print(`${subject.name} as a multiple of ${rival.name}`);
+  print(`${subject.name} as a multiple of ${baseline.name}`);
   for (const line of tableLines(header, rows)) print(line);
 }

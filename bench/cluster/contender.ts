@@ -1,18 +1,18 @@
 /** The systems that the cluster benchmark compares, behind one interface. */
-import type { KillableServers } from '../kill/killableServers.js';
-import { KillCluster } from '../kill/killCluster.js';
+import type { ProcessCluster } from '../kill/killableServers.js';
+import { RaftchartCluster } from '../kill/killCluster.js';
 import { EtcdCluster, etcdCall } from './etcdServers.js';
 import { grpcGenerator } from './grpcLoad.js';
-import type { Generator } from './load.js';
+import type { LoadGenerator } from './load.js';
 import { RespClient } from './respClient.js';
 import { respGenerator } from './respLoad.js';
 
 /** A system under test: a cluster of three durable servers, and its clients. */
 export interface Contender {
   readonly name: string;
-  readonly cluster: KillableServers;
+  readonly cluster: ProcessCluster;
   /** Returns a load generator that speaks the system's protocol over this many connections. */
-  generator(connections: number): Generator;
+  generator(connections: number): LoadGenerator;
   connect(port: number): KeyValueClient;
 }
 
@@ -29,7 +29,7 @@ export interface KeyValueClient {
 export async function raftchartContender(folder: string): Promise<Contender> {
   return {
     name: 'raftchart',
-    cluster: await KillCluster.create(folder),
+    cluster: await RaftchartCluster.create(folder),
     generator: respGenerator,
     connect(port) {
       const client = new RespClient(port);

@@ -4,41 +4,45 @@
  * throws if it is insufficient.
  */
 
-import { diskFlushes, flushesBetween } from '../diskFlushes.js';
+import { flushesBetween, readFlushCounts } from '../diskFlushes.js';
 import type { Contender } from './contender.js';
-import { type Interval, syncedWrites, wallClockOffsetMs } from './interval.js';
+import { countSyncedWrites, type Interval, wallClockOffsetMs } from './interval.js';
 import { traceSyncs } from './syncTrace.js';
-import { value } from './workload.js';
+import { benchValue } from './workload.js';
 
 type Print = (line: string) => void;
 
 const majority = 2;
 /** Number of sequential writes whose syncs are traced. */
-const countedWrites = 200;
+const tracedWriteCount = 200;
 /** Duration of writing before the servers are killed. */
-const untilKillMs = 1000;
+const killDelayMs = 1000;
 /** Bounds the writes in case the kill is delayed. */
-const killedWritesMax = 10_000;
+const writesBeforeKillMax = 10_000;
 
 /**
  * Checks that a majority of the servers syncs between each write's request and its response.
  * Without strace, checks that the disk received at least one flush per write.
  */
-export async function showSyncs(contender: Contender, folder: string, print: Print): Promise<void> {
+export async function checkSyncs(
+  contender: Contender,
+  folder: string,
+  print: Print,
+): Promise<void> {
   const trace = await traceSyncs(contender.cluster.pids, folder);
-  const flushesBefore = diskFlushes();
-  const writes = await writeInTurn(contender, countedWrites);
-  const flushes = flushesBetween(flushesBefore, diskFlushes());
+  const flushesBefore = readFlushCounts();
+  const writes = await writeSequentially(contender, tracedWriteCount);
+  const flushes = flushesBetween(flushesBefore, readFlushCounts());
   if (trace !== undefined) {
     const syncs = await trace.stop();
-    const synced = syncedWrites(writes, syncs, majority);
-    const counts = syncs.map((own) => own.length).join(', ');
+    const synced = countSyncedWrites(writes, syncs, majority);
+    const counts = syncs.map((serverSyncs) => serverSyncs.length).join(', ');
     print(
       `${contender.name}: ${synced} of ${writes.length} acknowledged writes were synced ` +
         `on a majority before the response (strace; syncs per server: ${counts}; flushes of ` +
         `the busiest disk: ${flushes})`,
     );
-    demand(
+    assertThat(
       synced === writes.length,
       `${contender.name} acknowledged a write before it was durable`,
     );
@@ -47,7 +51,10 @@ export async function showSyncs(contender: Contender, folder: string, print: Pri
       `${contender.name}: ${flushes} flushes of the busiest disk for ${writes.length} ` +
         'acknowledged writes (/proc/diskstats; strace cannot trace here)',
     );
-    demand(flushes >= writes.length, `${contender.name}: fewer flushes than acknowledged writes`);
+    assertThat(
+      flushes >= writes.length,
+      `${contender.name}: fewer flushes than acknowledged writes`,
+    );
   } else {
     print(`${contender.name}: syncs not counted: neither strace nor /proc/diskstats is available`);
   }
@@ -56,16 +63,16 @@ export async function showSyncs(contender: Contender, folder: string, print: Pri
 /**
  * Kills all servers during writes, and checks that every acknowledged write survives the restart.
  */
-export async function showKill(contender: Contender, print: Print): Promise<void> {
+export async function checkCrashRecovery(contender: Contender, print: Print): Promise<void> {
   const { cluster } = contender;
   const writer = contender.connect(await cluster.leaderPort());
   const acknowledged: string[] = [];
   let killed: Promise<void> | undefined;
   const timer = setTimeout(() => {
     killed = cluster.killAll();
-  }, untilKillMs);
+  }, killDelayMs);
   try {
-    while (acknowledged.length < killedWritesMax) {
+    while (acknowledged.length < writesBeforeKillMax) {
       const key = `kill:${acknowledged.length}`;
       await writer.set(key, key);
       acknowledged.push(key);
@@ -79,33 +86,34 @@ export async function showKill(contender: Contender, print: Print): Promise<void
   await (killed ?? cluster.killAll());
   await cluster.startAll();
   const reader = contender.connect(await cluster.leaderPort());
-  let found = 0;
-  for (const key of acknowledged) if ((await reader.get(key)) === key) found++;
+  let survivorCount = 0;
+  for (const key of acknowledged) if ((await reader.get(key)) === key) survivorCount++;
   reader.close();
   print(
-    `${contender.name}: ${found} of ${acknowledged.length} acknowledged writes were there after ` +
+    `${contender.name}: ${survivorCount} of ` +
+      `${acknowledged.length} acknowledged writes were there after ` +
       'a kill -9 of all three servers',
   );
-  demand(
+  assertThat(
     acknowledged.length > 0,
-    `${contender.name} acknowledged nothing within ${untilKillMs} ms`,
+    `${contender.name} acknowledged nothing within ${killDelayMs} ms`,
   );
-  demand(found === acknowledged.length, `${contender.name} lost acknowledged writes`);
+  assertThat(survivorCount === acknowledged.length, `${contender.name} lost acknowledged writes`);
 }
 
-async function writeInTurn(contender: Contender, count: number): Promise<Interval[]> {
+async function writeSequentially(contender: Contender, count: number): Promise<Interval[]> {
   const client = contender.connect(await contender.cluster.leaderPort());
   const offsetMs = wallClockOffsetMs();
   const writes: Interval[] = [];
-  for (let number = 0; number < count; number++) {
+  for (let i = 0; i < count; i++) {
     const beganMs = offsetMs + performance.now();
-    await client.set(`sync:${number}`, value);
-    writes.push({ beganMs, endedMs: offsetMs + performance.now() });
+    await client.set(`sync:${i}`, benchValue);
+    writes.push({ startMs: beganMs, endMs: offsetMs + performance.now() });
   }
   client.close();
   return writes;
 }
 
-function demand(held: boolean, otherwise: string): void {
-  if (!held) throw new Error(otherwise);
+function assertThat(condition: boolean, message: string): void {
+  if (!condition) throw new Error(message);
 }

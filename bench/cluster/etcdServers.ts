@@ -5,7 +5,7 @@ import type { ClusterStatus, ServerStatus } from '../../cli/cluster/clusterPolli
 import { freePorts } from '../../cli/freePorts.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
 import { spawnLogged } from '../benchProcess.js';
-import { idOf, KillableServers, type ServerNumber } from '../kill/killableServers.js';
+import { ProcessCluster, type ServerIndex, serverIdOf } from '../kill/killableServers.js';
 
 const serverCount = 3;
 const callTimeoutMs = 5000;
@@ -23,7 +23,7 @@ export function etcdVersion(): string | undefined {
   return /etcd Version: (\S+)/.exec(stdout ?? '')?.[1];
 }
 
-export class EtcdCluster extends KillableServers {
+export class EtcdCluster extends ProcessCluster {
   readonly #peerPorts: readonly number[];
   readonly #folder: string;
   readonly #options: EtcdOptions;
@@ -40,14 +40,14 @@ export class EtcdCluster extends KillableServers {
     this.#options = options;
   }
 
-  protected override spawn(server: ServerNumber): ManagedProcess {
+  protected override spawn(server: ServerIndex): ManagedProcess {
     const { wrapperCommand = [], extraArgs = [] } = this.#options;
     const clientUrl = urlOf(this.clientPorts[server]!);
     const peerUrl = urlOf(this.#peerPorts[server]!);
-    const peers = this.#peerPorts.map((port, i) => `${idOf(i)}=${urlOf(port)}`);
+    const peers = this.#peerPorts.map((port, i) => `${serverIdOf(i)}=${urlOf(port)}`);
     const dataPath = join(this.#folder, `etcd${server}`);
     const args = [
-      `--name=${idOf(server)}`,
+      `--name=${serverIdOf(server)}`,
       `--data-dir=${dataPath}`,
       `--listen-client-urls=${clientUrl}`,
       `--advertise-client-urls=${clientUrl}`,
@@ -93,15 +93,15 @@ interface EtcdStatus {
 
 function toStatus(
   { header, leader, raftTerm, raftIndex, raftAppliedIndex }: EtcdStatus,
-  server: ServerNumber,
+  server: ServerIndex,
   memberIds: readonly (string | undefined)[],
 ): ServerStatus {
   const leaderIndex = leader === undefined ? -1 : memberIds.indexOf(leader);
   return {
-    id: idOf(server),
+    id: serverIdOf(server),
     role: leader === header.member_id ? 'leader' : 'follower',
     term: Number(raftTerm ?? 0),
-    leaderId: leaderIndex < 0 ? null : idOf(leaderIndex),
+    leaderId: leaderIndex < 0 ? null : serverIdOf(leaderIndex),
     commitIndex: Number(raftIndex ?? 0),
     lastApplied: Number(raftAppliedIndex ?? 0),
     lastIndex: Number(raftIndex ?? 0),

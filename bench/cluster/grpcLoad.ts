@@ -2,21 +2,21 @@
 import { type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { concatenate, putRequest, rangeRequest } from './grpcMessage.js';
 import {
-  acknowledgement,
+  ackFlag,
   callFrames,
   connectionPreface,
-  endStream,
+  encodeFrame,
+  endStreamFlag,
   FrameScanner,
   firstHeaderBlock,
-  frame,
-  frameHeaderBytes,
   frameType,
+  http2HeaderBytes,
   repeatedHeaderBlock,
   streamIdAt,
   windowUpdate,
 } from './http2Frame.js';
-import type { Generator, Load } from './load.js';
-import { type Kind, keyName, RequestBlock, value, valueBytes } from './workload.js';
+import type { Load, LoadGenerator } from './load.js';
+import { benchValue, keyName, type OperationKind, RequestBlock, valueBytes } from './workload.js';
 
 /** One kind of call on etcd's KV service. */
 export interface GrpcOperation {
@@ -24,23 +24,23 @@ export interface GrpcOperation {
   readonly method: 'Put' | 'Range' | 'Txn';
   encode(key: string): Uint8Array;
   /** A shorter response does not contain the requested data. */
-  readonly answerBytesMin: number;
+  readonly responseBytesMin: number;
 }
 
-const operations: Readonly<Record<Kind, GrpcOperation>> = {
+const operations: Readonly<Record<OperationKind, GrpcOperation>> = {
   set: {
     name: 'set',
     method: 'Put',
-    encode: (key) => putRequest(key, value),
-    answerBytesMin: 0,
+    encode: (key) => putRequest(key, benchValue),
+    responseBytesMin: 0,
   },
-  get: { name: 'get', method: 'Range', encode: rangeRequest, answerBytesMin: valueBytes + 1 },
+  get: { name: 'get', method: 'Range', encode: rangeRequest, responseBytesMin: valueBytes + 1 },
 };
 
 /**
  * Returns a generator that divides the outstanding calls among up to `connections` TCP connections.
  */
-export function grpcGenerator(connections: number): Generator {
+export function grpcGenerator(connections: number): LoadGenerator {
   return {
     open: (port, kind, outstanding) =>
       openGrpcLoad(operations[kind], port, connections, outstanding),
@@ -56,8 +56,8 @@ export function openGrpcLoad(
   const block = new RequestBlock((key) =>
     callFrames(0, repeatedHeaderBlock(), operation.encode(key)),
   );
-  const protocol = () => new GrpcProtocol(port, operation, block);
-  return openClosedLoop(port, connections, outstanding, protocol);
+  const createProtocol = () => new GrpcProtocol(port, operation, block);
+  return openClosedLoop(port, connections, outstanding, createProtocol);
 }
 
 /** The flow-control window granted to the server. It is replenished when half is used. */
@@ -68,17 +68,17 @@ const sendWindowBytes = 65_535;
 const callsMax = 2 ** 16;
 const openingStreamId = 1;
 const headerBlockBytes = repeatedHeaderBlock().length;
-const dataFrameAt = frameHeaderBytes + headerBlockBytes;
+const dataFrameOffset = http2HeaderBytes + headerBlockBytes;
 
 class GrpcProtocol implements LoadProtocol {
-  readonly greeting: Uint8Array;
+  readonly preface: Uint8Array;
   readonly #operation: GrpcOperation;
   readonly #block: RequestBlock;
   readonly #scanner = new FrameScanner();
-  readonly #beganMs = new Float64Array(callsMax);
+  readonly #startMs = new Float64Array(callsMax);
   readonly #hasMessage = new Uint8Array(callsMax);
   #nextStreamId = openingStreamId + 2;
-  #received = 0;
+  #receivedBytes = 0;
   #sendWindow = sendWindowBytes;
 
   constructor(port: number, operation: GrpcOperation, block: RequestBlock) {
@@ -90,75 +90,77 @@ class GrpcProtocol implements LoadProtocol {
     const headers = firstHeaderBlock(path, `127.0.0.1:${port}`);
     const message = operation.encode(keyName(0));
     this.#sendWindow -= message.length;
-    this.greeting = concatenate([
+    this.preface = concatenate([
       connectionPreface(),
       windowUpdate(receiveWindowBytes),
       callFrames(openingStreamId, headers, message),
     ]);
   }
 
-  requests(count: number, nowMs: number): { bytes: Uint8Array; count: number } {
+  encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number } {
     const { requestBytes } = this.#block;
     const bytes = this.#block.take(count).slice();
-    for (let at = 0; at < bytes.length; at += requestBytes) {
-      const id = this.#nextStreamId;
+    for (let offset = 0; offset < bytes.length; offset += requestBytes) {
+      const streamId = this.#nextStreamId;
       this.#nextStreamId += 2;
-      storeStreamId(bytes, at + 5, id);
-      storeStreamId(bytes, at + dataFrameAt + 5, id);
-      this.#beganMs[slotOf(id)] = nowMs;
-      this.#hasMessage[slotOf(id)] = 0;
-      this.#sendWindow -= requestBytes - dataFrameAt - frameHeaderBytes;
+      storeStreamId(bytes, offset + 5, streamId);
+      storeStreamId(bytes, offset + dataFrameOffset + 5, streamId);
+      this.#startMs[slotOf(streamId)] = nowMs;
+      this.#hasMessage[slotOf(streamId)] = 0;
+      this.#sendWindow -= requestBytes - dataFrameOffset - http2HeaderBytes;
     }
     if (this.#sendWindow < 0) throw new Error('more outstanding than the HTTP/2 window admits');
     return { bytes, count: bytes.length / requestBytes };
   }
 
-  receive(chunk: Uint8Array, answered: (beganMs: number) => void): Uint8Array | undefined {
+  receive(chunk: Uint8Array, onResponse: (beganMs: number) => void): Uint8Array | undefined {
     const replies: Uint8Array[] = [];
-    this.#scanner.scan(chunk, (type, flags, id, bytes, start, end) => {
-      if (type === frameType.data) this.#takeMessage(id, end - start);
-      else if (type === frameType.headers && (flags & endStream) !== 0) this.#end(id, answered);
-      else this.#control(type, flags, id, bytes.subarray(start, end), replies);
+    this.#scanner.scan(chunk, (type, flags, streamId, bytes, start, end) => {
+      if (type === frameType.data) this.#onData(streamId, end - start);
+      else if (type === frameType.headers && (flags & endStreamFlag) !== 0)
+        this.#onStreamEnd(streamId, onResponse);
+      else this.#onControlFrame(type, flags, streamId, bytes.subarray(start, end), replies);
     });
-    if (this.#received > receiveWindowBytes / 2) {
-      replies.push(windowUpdate(this.#received));
-      this.#received = 0;
+    if (this.#receivedBytes > receiveWindowBytes / 2) {
+      replies.push(windowUpdate(this.#receivedBytes));
+      this.#receivedBytes = 0;
     }
     return replies.length === 0 ? undefined : concatenate(replies);
   }
 
-  #takeMessage(id: number, length: number): void {
-    this.#received += length;
-    if (length >= this.#operation.answerBytesMin) this.#hasMessage[slotOf(id)] = 1;
+  #onData(streamId: number, length: number): void {
+    this.#receivedBytes += length;
+    if (length >= this.#operation.responseBytesMin) this.#hasMessage[slotOf(streamId)] = 1;
   }
 
   /**
    * A failed call ends without a message. Its status is in compressed headers, which are not
    * decoded here.
    */
-  #end(id: number, answered: (beganMs: number) => void): void {
-    if (id === openingStreamId) return;
-    const slot = slotOf(id);
+  #onStreamEnd(streamId: number, onResponse: (beganMs: number) => void): void {
+    if (streamId === openingStreamId) return;
+    const slot = slotOf(streamId);
     if (this.#hasMessage[slot] === 0) throw new Error(`etcd rejected a ${this.#operation.name}`);
-    answered(this.#beganMs[slot]!);
+    onResponse(this.#startMs[slot]!);
   }
 
-  #control(
+  #onControlFrame(
     type: number,
     flags: number,
-    id: number,
+    streamId: number,
     payload: Uint8Array,
     replies: Uint8Array[],
   ): void {
     if (type === frameType.resetStream || type === frameType.goAway) {
       throw new Error(`etcd ended ${type === frameType.goAway ? 'the connection' : 'a call'}`);
     }
-    if (type === frameType.windowUpdate && id === 0) this.#sendWindow += streamIdAt(payload, 0);
-    if ((flags & acknowledgement) !== 0) return;
+    if (type === frameType.windowUpdate && streamId === 0)
+      this.#sendWindow += streamIdAt(payload, 0);
+    if ((flags & ackFlag) !== 0) return;
     if (type === frameType.settings) {
-      replies.push(frame(type, acknowledgement, 0, new Uint8Array(0)));
+      replies.push(encodeFrame(type, ackFlag, 0, new Uint8Array(0)));
     }
-    if (type === frameType.ping) replies.push(frame(type, acknowledgement, 0, payload));
+    if (type === frameType.ping) replies.push(encodeFrame(type, ackFlag, 0, payload));
   }
 }
 
@@ -166,9 +168,9 @@ function slotOf(streamId: number): number {
   return (streamId >> 1) % callsMax;
 }
 
-function storeStreamId(bytes: Uint8Array, at: number, id: number): void {
-  bytes[at] = id >>> 24;
-  bytes[at + 1] = id >>> 16;
-  bytes[at + 2] = id >>> 8;
-  bytes[at + 3] = id;
+function storeStreamId(bytes: Uint8Array, offset: number, streamId: number): void {
+  bytes[offset] = streamId >>> 24;
+  bytes[offset + 1] = streamId >>> 16;
+  bytes[offset + 2] = streamId >>> 8;
+  bytes[offset + 3] = streamId;
 }

@@ -6,7 +6,7 @@ const lengthDelimited = 2;
 
 /** etcd's PutRequest: field 1 is the key, field 2 the value. */
 export function putRequest(key: string, value: string): Uint8Array {
-  return grpcMessage(put(key, value));
+  return grpcMessage(putFields(key, value));
 }
 
 /**
@@ -14,7 +14,7 @@ export function putRequest(key: string, value: string): Uint8Array {
  * put.
  */
 export function putAllRequest(keys: readonly string[], value: string): Uint8Array {
-  const puts = keys.map((key) => messageField(2, messageField(2, put(key, value))));
+  const puts = keys.map((key) => messageField(2, messageField(2, putFields(key, value))));
   return grpcMessage(concatenate(puts));
 }
 
@@ -40,25 +40,25 @@ export function varint(value: number): Uint8Array {
 }
 
 export function concatenate(parts: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-  let at = 0;
+  const result = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  let offset = 0;
   for (const part of parts) {
-    whole.set(part, at);
-    at += part.length;
+    result.set(part, offset);
+    offset += part.length;
   }
-  return whole;
+  return result;
 }
 
-function put(key: string, value: string): Uint8Array {
+function putFields(key: string, value: string): Uint8Array {
   return concatenate([bytesField(1, key), bytesField(2, value)]);
 }
 
-function bytesField(number: number, text: string): Uint8Array {
-  return messageField(number, encoder.encode(text));
+function bytesField(fieldNumber: number, text: string): Uint8Array {
+  return messageField(fieldNumber, encoder.encode(text));
 }
 
-function messageField(number: number, bytes: Uint8Array): Uint8Array {
-  return concatenate([varint((number << 3) | lengthDelimited), varint(bytes.length), bytes]);
+function messageField(fieldNumber: number, bytes: Uint8Array): Uint8Array {
+  return concatenate([varint((fieldNumber << 3) | lengthDelimited), varint(bytes.length), bytes]);
 }
 
 /** Adds gRPC's five-byte prefix: the compression flag (0) and the big-endian length. */

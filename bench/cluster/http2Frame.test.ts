@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import {
   callFrames,
+  encodeFrame,
   FrameScanner,
   firstHeaderBlock,
-  frame,
   frameType,
   repeatedHeaderBlock,
   windowUpdate,
@@ -11,30 +11,30 @@ import {
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 
-interface Seen {
+interface ScannedFrame {
   type: number;
   flags: number;
   streamId: number;
   payload: number[];
 }
 
-function scanIn(pieces: readonly Uint8Array[]): Seen[] {
+function scanChunks(chunks: readonly Uint8Array[]): ScannedFrame[] {
   const scanner = new FrameScanner();
-  const seen: Seen[] = [];
-  for (const piece of pieces) {
-    const passing = piece.slice();
-    scanner.scan(passing, (type, flags, streamId, bytes, start, end) =>
-      seen.push({ type, flags, streamId, payload: [...bytes.subarray(start, end)] }),
+  const frames: ScannedFrame[] = [];
+  for (const chunk of chunks) {
+    const reusedBuffer = chunk.slice();
+    scanner.scan(reusedBuffer, (type, flags, streamId, bytes, start, end) =>
+      frames.push({ type, flags, streamId, payload: [...bytes.subarray(start, end)] }),
     );
-    passing.fill(0xff);
+    reusedBuffer.fill(0xff);
   }
-  return seen;
+  return frames;
 }
 
 describe('an HTTP/2 frame', () => {
   it('has a length of 24 bits, a type, flags and a stream (RFC 9113, section 4.1)', () => {
     const [length, type, flags, stream, payload] = ['000002', '06', '01', '01020304', '0908'];
-    expect(hex(frame(frameType.ping, 1, 0x01020304, Uint8Array.of(9, 8)))).toBe(
+    expect(hex(encodeFrame(frameType.ping, 1, 0x01020304, Uint8Array.of(9, 8)))).toBe(
       `${length}${type}${flags}${stream}${payload}`,
     );
   });
@@ -45,7 +45,7 @@ describe('an HTTP/2 frame', () => {
 
   it('carries a call as headers followed by a message that ends the stream', () => {
     const call = callFrames(5, Uint8Array.of(0x83), Uint8Array.of(1, 2));
-    expect(scanIn([call])).toEqual([
+    expect(scanChunks([call])).toEqual([
       { type: frameType.headers, flags: 0x4, streamId: 5, payload: [0x83] },
       { type: frameType.data, flags: 0x1, streamId: 5, payload: [1, 2] },
     ]);
@@ -69,34 +69,36 @@ describe('the header block of a call', () => {
 
 describe('the frame scanner', () => {
   const stream = new Uint8Array([
-    ...frame(frameType.settings, 0, 0, new Uint8Array(0)),
-    ...frame(
+    ...encodeFrame(frameType.settings, 0, 0, new Uint8Array(0)),
+    ...encodeFrame(
       frameType.data,
       1,
       3,
       Uint8Array.from({ length: 300 }, (_, i) => i),
     ),
-    ...frame(frameType.headers, 5, 7, Uint8Array.of(0xbe)),
+    ...encodeFrame(frameType.headers, 5, 7, Uint8Array.of(0xbe)),
   ]);
 
   it('finds the same frames wherever the stream is split', () => {
-    const whole = scanIn([stream]);
-    expect(whole.map(({ type, streamId }) => [type, streamId])).toEqual([
+    const expected = scanChunks([stream]);
+    expect(expected.map(({ type, streamId }) => [type, streamId])).toEqual([
       [frameType.settings, 0],
       [frameType.data, 3],
       [frameType.headers, 7],
     ]);
     for (let cut = 0; cut <= stream.length; cut++) {
-      expect(scanIn([stream.subarray(0, cut), stream.subarray(cut)])).toEqual(whole);
+      expect(scanChunks([stream.subarray(0, cut), stream.subarray(cut)])).toEqual(expected);
     }
   });
 
   it('finds them when they arrive byte by byte', () => {
-    expect(scanIn([...stream].map((byte) => Uint8Array.of(byte)))).toEqual(scanIn([stream]));
+    expect(scanChunks([...stream].map((byte) => Uint8Array.of(byte)))).toEqual(
+      scanChunks([stream]),
+    );
   });
 
   it('rejects an oversized frame before its payload arrives', () => {
-    expect(() => scanIn([Uint8Array.of(0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 1)])).toThrow(
+    expect(() => scanChunks([Uint8Array.of(0xff, 0xff, 0xff, 0, 0, 0, 0, 0, 1)])).toThrow(
       '16777215 bytes',
     );
   });

@@ -14,11 +14,11 @@ export const frameType = {
   windowUpdate: 8,
 } as const;
 
-export const endStream = 0x1;
-export const acknowledgement = 0x1;
-const endHeaders = 0x4;
+export const endStreamFlag = 0x1;
+export const ackFlag = 0x1;
+const endHeadersFlag = 0x4;
 
-export const frameHeaderBytes = 9;
+export const http2HeaderBytes = 9;
 /**
  * The default SETTINGS_MAX_FRAME_SIZE (RFC 9113, section 6.5.2), which this client does not raise.
  */
@@ -26,13 +26,13 @@ const frameBytesMax = 16_384;
 const encoder = new TextEncoder();
 
 /** Encodes a frame: 24-bit length, type, flags, stream id, payload. */
-export function frame(
+export function encodeFrame(
   type: number,
   flags: number,
   streamId: number,
   payload: Uint8Array,
 ): Uint8Array {
-  const header = new Uint8Array(frameHeaderBytes);
+  const header = new Uint8Array(http2HeaderBytes);
   const view = new DataView(header.buffer);
   view.setUint32(0, (payload.length << 8) | type);
   view.setUint8(4, flags);
@@ -43,8 +43,8 @@ export function frame(
 /** Encodes a call: a HEADERS frame, then a DATA frame that half-closes the stream. */
 export function callFrames(streamId: number, block: Uint8Array, message: Uint8Array): Uint8Array {
   return concatenate([
-    frame(frameType.headers, endHeaders, streamId, block),
-    frame(frameType.data, endStream, streamId, message),
+    encodeFrame(frameType.headers, endHeadersFlag, streamId, block),
+    encodeFrame(frameType.data, endStreamFlag, streamId, message),
   ]);
 }
 
@@ -52,14 +52,14 @@ export function callFrames(streamId: number, block: Uint8Array, message: Uint8Ar
 export function windowUpdate(bytes: number): Uint8Array {
   const payload = new Uint8Array(4);
   new DataView(payload.buffer).setUint32(0, bytes);
-  return frame(frameType.windowUpdate, 0, 0, payload);
+  return encodeFrame(frameType.windowUpdate, 0, 0, payload);
 }
 
 /** Encodes the client connection preface, with empty settings. */
 export function connectionPreface(): Uint8Array {
   return concatenate([
     encoder.encode('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
-    frame(frameType.settings, 0, 0, new Uint8Array(0)),
+    encodeFrame(frameType.settings, 0, 0, new Uint8Array(0)),
   ]);
 }
 
@@ -70,12 +70,12 @@ export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
     methodPost,
     schemeHttp,
-    literal(0x40 | staticPath, path),
-    literal(0x40 | staticAuthority, authority),
-    literal(0x40 | staticContentType, 'application/grpc'),
+    literalHeader(0x40 | staticPath, path),
+    literalHeader(0x40 | staticAuthority, authority),
+    literalHeader(0x40 | staticContentType, 'application/grpc'),
     Uint8Array.of(0x40),
-    text('te'),
-    text('trailers'),
+    stringLiteral('te'),
+    stringLiteral('trailers'),
   ]);
 }
 
@@ -100,35 +100,39 @@ export type OnFrame = (
 
 /** Splits a byte stream into frames, and buffers an incomplete frame until the rest arrives. */
 export class FrameScanner {
-  #kept = new Uint8Array(0);
+  #partialFrame = new Uint8Array(0);
 
   /** `chunk` may be overwritten afterwards. Throws if a frame exceeds the maximum size. */
   scan(chunk: Uint8Array, onFrame: OnFrame): void {
-    const bytes = this.#kept.length === 0 ? chunk : concatenate([this.#kept, chunk]);
-    let at = 0;
-    while (bytes.length - at >= frameHeaderBytes) {
-      const length = (bytes[at]! << 16) | (bytes[at + 1]! << 8) | bytes[at + 2]!;
+    const bytes =
+      this.#partialFrame.length === 0 ? chunk : concatenate([this.#partialFrame, chunk]);
+    let offset = 0;
+    while (bytes.length - offset >= http2HeaderBytes) {
+      const length = (bytes[offset]! << 16) | (bytes[offset + 1]! << 8) | bytes[offset + 2]!;
       if (length > frameBytesMax) throw new RangeError(`an HTTP/2 frame of ${length} bytes`);
-      const start = at + frameHeaderBytes;
+      const start = offset + http2HeaderBytes;
       if (bytes.length < start + length) break;
       onFrame(
-        bytes[at + 3]!,
-        bytes[at + 4]!,
-        streamIdAt(bytes, at + 5),
+        bytes[offset + 3]!,
+        bytes[offset + 4]!,
+        streamIdAt(bytes, offset + 5),
         bytes,
         start,
         start + length,
       );
-      at = start + length;
+      offset = start + length;
     }
-    this.#kept = bytes.slice(at);
+    this.#partialFrame = bytes.slice(offset);
   }
 }
 
 /** Reads a 31-bit big-endian integer. */
-export function streamIdAt(bytes: Uint8Array, at: number): number {
+export function streamIdAt(bytes: Uint8Array, offset: number): number {
   return (
-    ((bytes[at]! & 0x7f) << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
+    ((bytes[offset]! & 0x7f) << 24) |
+    (bytes[offset + 1]! << 16) |
+    (bytes[offset + 2]! << 8) |
+    bytes[offset + 3]!
   );
 }
 
@@ -139,12 +143,12 @@ const staticAuthority = 1;
 const staticPath = 4;
 const staticContentType = 31;
 
-function literal(name: number, value: string): Uint8Array {
-  return concatenate([Uint8Array.of(name), text(value)]);
+function literalHeader(name: number, value: string): Uint8Array {
+  return concatenate([Uint8Array.of(name), stringLiteral(value)]);
 }
 
 /** Encodes a string literal of less than 127 bytes, without Huffman coding. */
-function text(value: string): Uint8Array {
+function stringLiteral(value: string): Uint8Array {
   const bytes = encoder.encode(value);
   if (bytes.length >= 127) throw new RangeError(`a header line of ${bytes.length} bytes`);
   return concatenate([Uint8Array.of(bytes.length), bytes]);

@@ -2,18 +2,20 @@
 
 /** A time interval, in fractional ms since the Unix epoch. */
 export interface Interval {
-  readonly beganMs: number;
-  readonly endedMs: number;
+  readonly startMs: number;
+  readonly endMs: number;
 }
 
 /** Counts the writes during which at least `serversMin` servers began and completed a sync. */
-export function syncedWrites(
+export function countSyncedWrites(
   writes: readonly Interval[],
   syncs: readonly (readonly Interval[])[],
   serversMin: number,
 ): number {
   return writes.filter((write) => {
-    const servers = syncs.filter((own) => own.some((sync) => isWithin(sync, write)));
+    const servers = syncs.filter((serverSyncs) =>
+      serverSyncs.some((sync) => isWithin(sync, write)),
+    );
     return servers.length >= serversMin;
   }).length;
 }
@@ -23,13 +25,13 @@ const clockToleranceMs = 0.05;
 
 function isWithin(inner: Interval, outer: Interval): boolean {
   return (
-    inner.beganMs >= outer.beganMs - clockToleranceMs &&
-    inner.endedMs <= outer.endedMs + clockToleranceMs
+    inner.startMs >= outer.startMs - clockToleranceMs &&
+    inner.endMs <= outer.endMs + clockToleranceMs
   );
 }
 
 /** Several samples are taken, because a preempted process sees a clock tick late. */
-const ticks = 10;
+const clockSampleCount = 10;
 
 /**
  * Returns the offset from `performance.now()` to Unix time, with sub-millisecond precision, by
@@ -37,7 +39,7 @@ const ticks = 10;
  * used.
  */
 export function wallClockOffsetMs(): number {
-  return Math.max(...Array.from({ length: ticks }, offsetAtNextTick));
+  return Math.max(...Array.from({ length: clockSampleCount }, offsetAtNextTick));
 }
 
 function offsetAtNextTick(): number {

@@ -1,10 +1,10 @@
 /** The interface of load generators, which keep operations in flight and measure their latency. */
-import type { Kind } from './workload.js';
+import type { OperationKind } from './workload.js';
 
 /** Creates loads in one system's protocol. */
-export interface Generator {
+export interface LoadGenerator {
   /** Connects to a server. The load will keep `outstanding` operations in flight. */
-  open(port: number, kind: Kind, outstanding: number): Promise<Load>;
+  open(port: number, kind: OperationKind, outstanding: number): Promise<Load>;
 }
 
 /** Open connections that send one kind of operation to one server. */
@@ -13,20 +13,20 @@ export interface Load {
    * Sends operations until `stop`, and resolves after the last response. Rejects if an operation
    * fails, a connection closes, or nothing is received for `responseTimeoutMs`.
    */
-  drive(stop: Stop): Promise<Drive>;
+  run(stop: StopCondition): Promise<LoadResult>;
   close(): void;
 }
 
 /**
  * When to stop sending: after a duration, after a number of operations, or when a promise settles.
  */
-export type Stop =
+export type StopCondition =
   | { readonly ms: number }
   | { readonly operations: number }
   | { readonly ended: Promise<unknown> };
 
 /** The result of one run of a load. */
-export interface Drive {
+export interface LoadResult {
   readonly operations: number;
   readonly seconds: number;
   /** CPU time of the generator, user and system. */
@@ -36,4 +36,4 @@ export interface Drive {
 }
 
 /** A run fails if the server sends nothing for this long. */
-export const silenceMsMax = 20_000;
+export const responseTimeoutMs = 20_000;

@@ -4,13 +4,13 @@
  */
 
 import { median } from '../percentile.js';
-import { machineSeconds, processorSeconds } from '../processorTime.js';
+import { machineCpuSeconds, processCpuSeconds } from '../processorTime.js';
 import type { Contender } from './contender.js';
-import type { Kind } from './workload.js';
+import type { OperationKind } from './workload.js';
 
 /** The operation to send, and its concurrency. */
 export interface Workload {
-  readonly kind: Kind;
+  readonly kind: OperationKind;
   /** TCP connections to the leader. */
   readonly connections: number;
   /** Requests in flight, divided evenly among the connections. */
@@ -18,7 +18,7 @@ export interface Workload {
 }
 
 /** Returns the workload's label in tables and messages. */
-export function nameOf({ kind, connections, outstanding }: Workload): string {
+export function workloadLabel({ kind, connections, outstanding }: Workload): string {
   const shape =
     connections === 1
       ? `1 connection, ${outstanding} outstanding`
@@ -58,25 +58,25 @@ export async function measure(
   const port = await contender.cluster.leaderPort();
   const load = await contender.generator(connections).open(port, kind, outstanding);
   try {
-    await load.drive({ ms: warmUpMs });
-    const machineBefore = machineSeconds();
-    const serversBefore = processorSeconds(contender.cluster.pids);
-    const drive = await load.drive({ ms: measureMs });
-    const serverSeconds = processorSeconds(contender.cluster.pids) - serversBefore;
-    const otherSeconds = machineSeconds() - machineBefore - serverSeconds - drive.cpuSeconds;
+    await load.run({ ms: warmUpMs });
+    const machineBefore = machineCpuSeconds();
+    const serversBefore = processCpuSeconds(contender.cluster.pids);
+    const result = await load.run({ ms: measureMs });
+    const serverSeconds = processCpuSeconds(contender.cluster.pids) - serversBefore;
+    const otherSeconds = machineCpuSeconds() - machineBefore - serverSeconds - result.cpuSeconds;
     return {
-      operationsPerSecond: drive.operations / drive.seconds,
-      p50Ms: drive.p50Ms,
-      p99Ms: drive.p99Ms,
-      serverCores: serverSeconds / drive.seconds,
-      generatorCores: drive.cpuSeconds / drive.seconds,
-      otherCores: Math.max(otherSeconds, 0) / drive.seconds,
-      operationsPerServerSecond: drive.operations / serverSeconds,
-      generatorMicroseconds: (drive.cpuSeconds / drive.operations) * 1e6,
+      operationsPerSecond: result.operations / result.seconds,
+      p50Ms: result.p50Ms,
+      p99Ms: result.p99Ms,
+      serverCores: serverSeconds / result.seconds,
+      generatorCores: result.cpuSeconds / result.seconds,
+      otherCores: Math.max(otherSeconds, 0) / result.seconds,
+      operationsPerServerSecond: result.operations / serverSeconds,
+      generatorMicroseconds: (result.cpuSeconds / result.operations) * 1e6,
     };
   } catch (error) {
-    const where = `${contender.name}, ${nameOf(workload)}`;
-    throw new Error(`${where}: ${(error as Error).message}`, { cause: error });
+    const label = `${contender.name}, ${workloadLabel(workload)}`;
+    throw new Error(`${label}: ${(error as Error).message}`, { cause: error });
   } finally {
     load.close();
   }
@@ -84,15 +84,15 @@ export async function measure(
 
 /** Returns the median of each field over the rounds. */
 export function medianOf(rounds: readonly Measurement[]): Measurement {
-  const middle = (figure: keyof Measurement) => median(rounds.map((round) => round[figure]));
+  const medianOfField = (field: keyof Measurement) => median(rounds.map((round) => round[field]));
   return {
-    operationsPerSecond: middle('operationsPerSecond'),
-    p50Ms: middle('p50Ms'),
-    p99Ms: middle('p99Ms'),
-    serverCores: middle('serverCores'),
-    generatorCores: middle('generatorCores'),
-    otherCores: middle('otherCores'),
-    operationsPerServerSecond: middle('operationsPerServerSecond'),
-    generatorMicroseconds: middle('generatorMicroseconds'),
+    operationsPerSecond: medianOfField('operationsPerSecond'),
+    p50Ms: medianOfField('p50Ms'),
+    p99Ms: medianOfField('p99Ms'),
+    serverCores: medianOfField('serverCores'),
+    generatorCores: medianOfField('generatorCores'),
+    otherCores: medianOfField('otherCores'),
+    operationsPerServerSecond: medianOfField('operationsPerServerSecond'),
+    generatorMicroseconds: medianOfField('generatorMicroseconds'),
   };
 }

@@ -1,10 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import type { Measurement } from './measurement.js';
-import { ratioOf, type Target } from './ratio.js';
+import { compareWithTarget, type RatioTarget } from './ratio.js';
 
-const target: Target = { kind: 'set', connections: 1, outstanding: 64, ratioMin: 2 };
+const target: RatioTarget = { kind: 'set', connections: 1, outstanding: 64, ratioMin: 2 };
 
-function measured(operationsPerSecond: number, operationsPerServerSecond: number): Measurement {
+function measurementOf(
+  operationsPerSecond: number,
+  operationsPerServerSecond: number,
+): Measurement {
   return {
     operationsPerSecond,
     operationsPerServerSecond,
@@ -19,18 +22,24 @@ function measured(operationsPerSecond: number, operationsPerServerSecond: number
 
 describe('a target', () => {
   it('is met if both ratios reach it', () => {
-    const ratio = ratioOf(target, measured(2000, 3000), measured(1000, 1000));
+    const ratio = compareWithTarget(target, measurementOf(2000, 3000), measurementOf(1000, 1000));
     expect(ratio).toMatchObject({ bySpeed: 2, byProcessor: 3, missed: undefined });
   });
 
   it('is missed if either ratio falls short, and the message gives both', () => {
-    const bySpeed = ratioOf(target, measured(1999, 3000), measured(1000, 1000));
+    const bySpeed = compareWithTarget(target, measurementOf(1999, 3000), measurementOf(1000, 1000));
     expect(bySpeed.missed).toContain('SET, 1 connection, 64 outstanding');
-    const byProcessor = ratioOf(target, measured(3000, 1500), measured(1000, 1000));
+    const byProcessor = compareWithTarget(
+      target,
+      measurementOf(3000, 1500),
+      measurementOf(1000, 1000),
+    );
     expect(byProcessor.missed).toContain('1.50 times those per server-CPU-s');
   });
 
   it('is missed if no operation completed', () => {
-    expect(ratioOf(target, measured(0, 0), measured(0, 0)).missed).toContain('NaN');
+    expect(compareWithTarget(target, measurementOf(0, 0), measurementOf(0, 0)).missed).toContain(
+      'NaN',
+    );
   });
 });

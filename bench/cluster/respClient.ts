@@ -1,22 +1,22 @@
 /** A Redis client that sends one command at a time, for requests that are not timed. */
 import { connect, type Socket } from 'node:net';
-import { encodeCommand } from './respLoad.js';
-import { type Reply, ReplyScanner, replyAt } from './respReply.js';
+import { encodeRespCommand } from './respLoad.js';
+import { ReplyScanner, type RespReply, replyAt } from './respReply.js';
 
-const answerMsMax = 5000;
+const replyTimeoutMs = 5000;
 
 export class RespClient {
   readonly #socket: Socket;
   readonly #scanner = new ReplyScanner();
-  #waiting: { resolve(reply: Reply): void; reject(error: Error): void } | undefined;
+  #pending: { resolve(reply: RespReply): void; reject(error: Error): void } | undefined;
 
   /** Connects to a loopback port. A connection failure surfaces in the first command. */
   constructor(port: number) {
     this.#socket = connect({ host: '127.0.0.1', port, noDelay: true });
     this.#socket.on('data', (chunk) => this.#receive(chunk));
-    this.#socket.on('error', (error) => this.#waiting?.reject(error));
+    this.#socket.on('error', (error) => this.#pending?.reject(error));
     this.#socket.on('close', () =>
-      this.#waiting?.reject(new Error(`port ${port} closed the connection`)),
+      this.#pending?.reject(new Error(`port ${port} closed the connection`)),
     );
   }
 
@@ -24,19 +24,22 @@ export class RespClient {
    * Sends a command and returns its reply. Rejects on an error reply, a closed connection, or a
    * timeout of five seconds.
    */
-  async command(...words: readonly string[]): Promise<Reply> {
-    const timer = setTimeout(() => this.#socket.destroy(new Error('reply timed out')), answerMsMax);
+  async command(...args: readonly string[]): Promise<RespReply> {
+    const timer = setTimeout(
+      () => this.#socket.destroy(new Error('reply timed out')),
+      replyTimeoutMs,
+    );
     try {
-      const reply = await new Promise<Reply>((resolve, reject) => {
+      const reply = await new Promise<RespReply>((resolve, reject) => {
         if (this.#socket.destroyed) throw new Error('the connection is closed');
-        this.#waiting = { resolve, reject };
-        this.#socket.write(encodeCommand(...words));
+        this.#pending = { resolve, reject };
+        this.#socket.write(encodeRespCommand(...args));
       });
-      if (reply.type === 'error') throw new Error(`${words[0]}: ${reply.text}`);
+      if (reply.type === 'error') throw new Error(`${args[0]}: ${reply.text}`);
       return reply;
     } finally {
       clearTimeout(timer);
-      this.#waiting = undefined;
+      this.#pending = undefined;
     }
   }
 
@@ -47,7 +50,7 @@ export class RespClient {
   #receive(chunk: Uint8Array): void {
     try {
       this.#scanner.scan(chunk, (bytes, start, end) =>
-        this.#waiting?.resolve(replyAt(bytes, start, end)),
+        this.#pending?.resolve(replyAt(bytes, start, end)),
       );
     } catch (error) {
       this.#socket.destroy(error as Error);

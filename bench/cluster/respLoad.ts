@@ -1,9 +1,9 @@
 /** Load generator for the Redis protocol: pre-encoded requests over any number of connections. */
 import { type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { concatenate } from './grpcMessage.js';
-import type { Generator, Load } from './load.js';
+import type { Load, LoadGenerator } from './load.js';
 import { ReplyScanner, replyAt } from './respReply.js';
-import { type Kind, RequestBlock, value, valueBytes } from './workload.js';
+import { benchValue, type OperationKind, RequestBlock, valueBytes } from './workload.js';
 
 const encoder = new TextEncoder();
 
@@ -20,10 +20,10 @@ export interface RespOperation {
  * Returns a generator that pipelines the outstanding requests over up to `connections` TCP
  * connections. `keys` defaults to all benchmark keys.
  */
-export function respGenerator(connections: number, keys?: readonly string[]): Generator {
+export function respGenerator(connections: number, keys?: readonly string[]): LoadGenerator {
   return {
     open: (port, kind, outstanding) =>
-      openRespLoad(operations[kind], { port, connections, outstanding, keys }),
+      openRespLoad(respOperations[kind], { port, connections, outstanding, keys }),
   };
 }
 
@@ -43,12 +43,12 @@ export function openRespLoad(
 }
 
 /** Encodes a command as an array of bulk strings. */
-export function encodeCommand(...words: readonly string[]): Uint8Array {
-  const parts = words.map((word) => {
-    const bytes = encoder.encode(word);
+export function encodeRespCommand(...args: readonly string[]): Uint8Array {
+  const parts = args.map((arg) => {
+    const bytes = encoder.encode(arg);
     return concatenate([encoder.encode(`$${bytes.length}\r\n`), bytes, encoder.encode('\r\n')]);
   });
-  return concatenate([encoder.encode(`*${words.length}\r\n`), ...parts]);
+  return concatenate([encoder.encode(`*${args.length}\r\n`), ...parts]);
 }
 
 /** Length of the reply to a write. */
@@ -56,13 +56,13 @@ export const okReplyBytes = '+OK\r\n'.length;
 /** Length of a bulk reply with the benchmark's value. */
 export const valueReplyBytes = `$${valueBytes}\r\n`.length + valueBytes + 2;
 
-export const operations: Readonly<Record<Kind, RespOperation>> = {
+export const respOperations: Readonly<Record<OperationKind, RespOperation>> = {
   set: {
     name: 'set',
-    encode: (key) => encodeCommand('SET', key, value),
+    encode: (key) => encodeRespCommand('SET', key, benchValue),
     replyBytes: okReplyBytes,
   },
-  get: { name: 'get', encode: (key) => encodeCommand('GET', key), replyBytes: valueReplyBytes },
+  get: { name: 'get', encode: (key) => encodeRespCommand('GET', key), replyBytes: valueReplyBytes },
 };
 
 /** Matches replies to requests by order, as Redis replies in request order. */
@@ -70,32 +70,32 @@ class RespProtocol implements LoadProtocol {
   readonly #operation: RespOperation;
   readonly #block: RequestBlock;
   readonly #scanner = new ReplyScanner();
-  readonly #beganMs: number[] = [];
-  #replies = 0;
+  readonly #startMs: number[] = [];
+  #replyCount = 0;
 
   constructor(operation: RespOperation, block: RequestBlock) {
     this.#operation = operation;
     this.#block = block;
   }
 
-  requests(count: number, nowMs: number): { bytes: Uint8Array; count: number } {
+  encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number } {
     const bytes = this.#block.take(count);
-    const taken = bytes.length / this.#block.requestBytes;
-    for (let i = 0; i < taken; i++) this.#beganMs.push(nowMs);
-    return { bytes, count: taken };
+    const requestCount = bytes.length / this.#block.requestBytes;
+    for (let i = 0; i < requestCount; i++) this.#startMs.push(nowMs);
+    return { bytes, count: requestCount };
   }
 
-  receive(chunk: Uint8Array, answered: (beganMs: number) => void): undefined {
+  receive(chunk: Uint8Array, onResponse: (beganMs: number) => void): undefined {
     this.#scanner.scan(chunk, (bytes, start, end) => {
       const { name, replyBytes, commands = 1 } = this.#operation;
-      if (++this.#replies % commands !== 0) return;
-      if (end - start !== replyBytes || bytes[start] === minus) {
+      if (++this.#replyCount % commands !== 0) return;
+      if (end - start !== replyBytes || bytes[start] === errorMarker) {
         const reply = replyAt(bytes, start, end);
         throw new Error(`${name}: an unexpected reply: ${JSON.stringify(reply)}`);
       }
-      answered(this.#beganMs.shift()!);
+      onResponse(this.#startMs.shift()!);
     });
   }
 }
 
-const minus = 45;
+const errorMarker = 45;

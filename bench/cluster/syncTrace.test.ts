@@ -1,13 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { syncsIn } from './syncTrace.js';
+import { parseSyncs } from './syncTrace.js';
 
-const none = new Set<number>();
+const noDescriptors = new Set<number>();
 
 describe('parsing strace output', () => {
   it('finds the start and end of each sync', () => {
-    const [sync] = syncsIn('77 1700000000.500000 fdatasync(9)       = 0 <0.002000>\n', none);
-    expect(sync?.beganMs).toBeCloseTo(1_700_000_000_500, 3);
-    expect(sync?.endedMs).toBeCloseTo(1_700_000_000_502, 3);
+    const [sync] = parseSyncs(
+      '77 1700000000.500000 fdatasync(9)       = 0 <0.002000>\n',
+      noDescriptors,
+    );
+    expect(sync?.startMs).toBeCloseTo(1_700_000_000_500, 3);
+    expect(sync?.endMs).toBeCloseTo(1_700_000_000_502, 3);
   });
 
   it('counts a sync once if another thread interrupts its line', () => {
@@ -16,10 +19,10 @@ describe('parsing strace output', () => {
       '78 1700000000.500100 fdatasync(4)       = 0 <0.000300>',
       '77 1700000000.503000 <... fsync resumed>) = 0 <0.003000>',
     ].join('\n');
-    const syncs = syncsIn(trace, none);
+    const syncs = parseSyncs(trace, noDescriptors);
     expect(syncs.length).toBe(2);
-    expect(syncs[1]?.beganMs).toBeCloseTo(1_700_000_000_500, 3);
-    expect(syncs[1]?.endedMs).toBeCloseTo(1_700_000_000_503, 3);
+    expect(syncs[1]?.startMs).toBeCloseTo(1_700_000_000_500, 3);
+    expect(syncs[1]?.endMs).toBeCloseTo(1_700_000_000_503, 3);
   });
 
   it('counts writes only on O_DSYNC descriptors', () => {
@@ -31,8 +34,8 @@ describe('parsing strace output', () => {
       '77 1700000000.700400 <... pwritev resumed>) = 9 <0.000400>',
       '78 1700000000.700500 <... pwritev resumed>) = 9 <0.000400>',
     ].join('\n');
-    const syncs = syncsIn(trace, new Set([21]));
-    expect(syncs.map(({ endedMs }) => Math.round(endedMs * 10) / 10)).toEqual([
+    const syncs = parseSyncs(trace, new Set([21]));
+    expect(syncs.map(({ endMs: endedMs }) => Math.round(endedMs * 10) / 10)).toEqual([
       1_700_000_000_500.2, 1_700_000_000_700.4,
     ]);
   });
@@ -44,6 +47,6 @@ describe('parsing strace output', () => {
       '77 1700000000.700000 +++ exited with 0 +++',
       '77 1700000000.800000 fdatasync(9 <detached ...>',
     ].join('\n');
-    expect(syncsIn(trace, none)).toEqual([]);
+    expect(parseSyncs(trace, noDescriptors)).toEqual([]);
   });
 });

@@ -14,8 +14,8 @@ export interface SyncTrace {
   stop(): Promise<Interval[][]>;
 }
 
-const calls = 'fsync,fdatasync,pwrite64,pwritev,pwritev2';
-const attachMsMax = 5000;
+const tracedSyscalls = 'fsync,fdatasync,pwrite64,pwritev,pwritev2';
+const attachTimeoutMs = 5000;
 
 /** Attaches strace to each process. Returns undefined if strace is missing or not permitted. */
 export async function traceSyncs(
@@ -23,15 +23,15 @@ export async function traceSyncs(
   folder: string,
 ): Promise<SyncTrace | undefined> {
   const tracers: ManagedProcess[] = [];
-  const path = (pid: number) => join(folder, `syncs-${pid}.trace`);
+  const tracePath = (pid: number) => join(folder, `syncs-${pid}.trace`);
   const stop = () => Promise.all(tracers.map((tracer) => tracer.kill('SIGINT')));
   try {
     for (const pid of pids) {
-      const format = ['-f', '-ttt', '-T', '-s', '0', '-e', `trace=${calls}`];
-      const words = [...format, '-o', path(pid), '-p', `${pid}`];
-      const tracer = spawnLogged(['strace', ...words], join(folder, `strace-${pid}.log`));
+      const format = ['-f', '-ttt', '-T', '-s', '0', '-e', `trace=${tracedSyscalls}`];
+      const args = [...format, '-o', tracePath(pid), '-p', `${pid}`];
+      const tracer = spawnLogged(['strace', ...args], join(folder, `strace-${pid}.log`));
       tracers.push(tracer);
-      await tracer.waitForOutput(/ attached/u, attachMsMax);
+      await tracer.waitForOutput(/ attached/u, attachTimeoutMs);
     }
   } catch {
     await stop();
@@ -40,7 +40,9 @@ export async function traceSyncs(
   return {
     async stop() {
       await stop();
-      return pids.map((pid) => syncsIn(readFileSync(path(pid), 'utf8'), writesThrough(pid)));
+      return pids.map((pid) =>
+        parseSyncs(readFileSync(tracePath(pid), 'utf8'), dsyncDescriptorsOf(pid)),
+      );
     },
   };
 }
@@ -50,34 +52,35 @@ export async function traceSyncs(
  * count as syncs. A call that another thread interrupts spans two lines: the first has the
  * descriptor, and the second has the end time and the duration.
  */
-export function syncsIn(trace: string, writeThrough: ReadonlySet<number>): Interval[] {
+export function parseSyncs(trace: string, dsyncDescriptors: ReadonlySet<number>): Interval[] {
   const isSync = (call: string, descriptor: number) =>
-    call.startsWith('f') || writeThrough.has(descriptor);
+    call.startsWith('f') || dsyncDescriptors.has(descriptor);
   const syncs: Interval[] = [];
-  const unfinished = new Map<string, number>();
+  const descriptorByThread = new Map<string, number>();
   for (const line of trace.split('\n')) {
-    const begun = begunLine.exec(line)?.groups;
-    if (begun !== undefined) unfinished.set(begun.thread!, Number(begun.descriptor));
-    const ended = endedLine.exec(line)?.groups;
-    if (ended === undefined) continue;
-    const descriptor = unfinished.get(ended.thread!) ?? -1;
-    if (Number(ended.result) < 0 || !isSync(ended.call!, descriptor)) continue;
-    const atMs = Number(ended.at) * 1000;
-    const lastedMs = Number(ended.lasted) * 1000;
-    const beganMs = ended.resumed === undefined ? atMs : atMs - lastedMs;
-    syncs.push({ beganMs, endedMs: beganMs + lastedMs });
+    const callStart = callStartPattern.exec(line)?.groups;
+    if (callStart !== undefined)
+      descriptorByThread.set(callStart.thread!, Number(callStart.descriptor));
+    const callEnd = callEndPattern.exec(line)?.groups;
+    if (callEnd === undefined) continue;
+    const descriptor = descriptorByThread.get(callEnd.thread!) ?? -1;
+    if (Number(callEnd.result) < 0 || !isSync(callEnd.call!, descriptor)) continue;
+    const atMs = Number(callEnd.at) * 1000;
+    const durationMs = Number(callEnd.lasted) * 1000;
+    const startMs = callEnd.resumed === undefined ? atMs : atMs - durationMs;
+    syncs.push({ startMs, endMs: startMs + durationMs });
   }
   return syncs;
 }
 
-const begunLine = /^(?<thread>\d+)\s+[\d.]+ \w+\((?<descriptor>\d+)/;
-const endedLine = new RegExp(
+const callStartPattern = /^(?<thread>\d+)\s+[\d.]+ \w+\((?<descriptor>\d+)/;
+const callEndPattern = new RegExp(
   '^(?<thread>\\d+)\\s+(?<at>[\\d.]+) (?<resumed><\\.\\.\\. )?(?<call>\\w+).*' +
     ' = (?<result>-?\\d+).* <(?<lasted>[\\d.]+)>$',
 );
 
 /** Returns the descriptors that a process opened with `O_DSYNC`, from /proc/<pid>/fdinfo. */
-function writesThrough(pid: number): Set<number> {
+function dsyncDescriptorsOf(pid: number): Set<number> {
   const folder = `/proc/${pid}/fdinfo`;
   const names = readdirSync(folder).filter((name) => {
     const flags = /^flags:\s+([0-7]+)$/m.exec(readFileSync(join(folder, name), 'utf8'))?.[1];

@@ -1,39 +1,45 @@
 /** Measures contenders in turn, so that what disturbs the machine disturbs them alike. */
 
-import { figure, tableLines } from '../table.js';
+import { formatNumber, tableLines } from '../table.js';
 import type { Contender } from './contender.js';
-import { type Measurement, measure, medianOf, nameOf, type Workload } from './measurement.js';
+import {
+  type Measurement,
+  measure,
+  medianOf,
+  type Workload,
+  workloadLabel,
+} from './measurement.js';
 
-const rounds = 5;
+const roundCount = 5;
 const durations = { warmUpMs: 1000, measureMs: 3000 };
 
 /**
  * Alternates the contenders (A, B, A, B...), so that noise affects them equally. Prints a table,
  * and returns the medians in the order of `contenders`.
  */
-export async function takeTurns(
+export async function measureAlternately(
   contenders: readonly Contender[],
   workload: Workload,
   print: (line: string) => void,
 ): Promise<Measurement[]> {
-  const measured = contenders.map((): Measurement[] => []);
-  for (let round = 0; round < rounds; round++) {
+  const measurements = contenders.map((): Measurement[] => []);
+  for (let round = 0; round < roundCount; round++) {
     for (const [i, contender] of contenders.entries()) {
-      measured[i]!.push(await measure(contender, workload, durations));
+      measurements[i]!.push(await measure(contender, workload, durations));
     }
   }
-  const rows = contenders.map((contender, i) => [contender.name, ...cells(measured[i]!)]);
+  const rows = contenders.map((contender, i) => [contender.name, ...tableCells(measurements[i]!)]);
   print('');
   print(
-    `${nameOf(workload)}: medians of ${rounds} alternating rounds, ` +
+    `${workloadLabel(workload)}: medians of ${roundCount} alternating rounds, ` +
       `${durations.measureMs / 1000} s each`,
   );
-  for (const line of tableLines(header, rows)) print(line);
-  return measured.map(medianOf);
+  for (const line of tableLines(tableHeader, rows)) print(line);
+  return measurements.map(medianOf);
 }
 
 /** CPU columns are average cores in use. `other CPU` covers the kernel and unrelated processes. */
-const header = [
+const tableHeader = [
   '',
   'operations/s',
   'min',
@@ -47,20 +53,20 @@ const header = [
   'generator µs/op',
 ];
 
-function cells(measured: readonly Measurement[]): string[] {
-  const middle = medianOf(measured);
-  const speeds = measured.map((round) => round.operationsPerSecond);
+function tableCells(measurements: readonly Measurement[]): string[] {
+  const medians = medianOf(measurements);
+  const speeds = measurements.map((round) => round.operationsPerSecond);
   const figures = [
-    middle.operationsPerSecond,
+    medians.operationsPerSecond,
     Math.min(...speeds),
     Math.max(...speeds),
-    middle.p50Ms,
-    middle.p99Ms,
-    middle.serverCores,
-    middle.generatorCores,
-    middle.otherCores,
-    middle.operationsPerServerSecond,
-    middle.generatorMicroseconds,
+    medians.p50Ms,
+    medians.p99Ms,
+    medians.serverCores,
+    medians.generatorCores,
+    medians.otherCores,
+    medians.operationsPerServerSecond,
+    medians.generatorMicroseconds,
   ];
-  return figures.map(figure);
+  return figures.map(formatNumber);
 }

@@ -1,19 +1,21 @@
 /** The keys, values and operations that all benchmarks use. */
 
-export type Kind = 'set' | 'get';
+export type OperationKind = 'set' | 'get';
 
-export const keyCount = 10_000;
+export const benchKeyCount = 10_000;
 export const valueBytes = 100;
 /** The content does not matter, since neither system compresses values. */
-export const value = 'x'.repeat(valueBytes);
+export const benchValue = 'x'.repeat(valueBytes);
 
 /** Uses twelve digits, like the key names of redis-benchmark. */
-export function keyName(number: number): string {
-  return `key:${number.toString().padStart(12, '0')}`;
+export function keyName(index: number): string {
+  return `key:${index.toString().padStart(12, '0')}`;
 }
 
 /** All keys, in numeric order. */
-export const allKeys: readonly string[] = Array.from({ length: keyCount }, (_, i) => keyName(i));
+export const benchKeys: readonly string[] = Array.from({ length: benchKeyCount }, (_, i) =>
+  keyName(i),
+);
 
 /**
  * Pre-encoded requests of equal length, one per key, in a fixed scrambled order. Consecutive
@@ -21,31 +23,37 @@ export const allKeys: readonly string[] = Array.from({ length: keyCount }, (_, i
  */
 export class RequestBlock {
   readonly #bytes: Uint8Array;
-  readonly #length: number;
+  readonly #requestBytes: number;
   readonly #count: number;
-  #next = 0;
+  #nextPosition = 0;
 
   /** `encode` returns the request for one key. */
-  constructor(encode: (key: string) => Uint8Array, keys = allKeys) {
-    this.#length = encode(keys[0]!).length;
+  constructor(encode: (key: string) => Uint8Array, keys = benchKeys) {
+    this.#requestBytes = encode(keys[0]!).length;
     this.#count = keys.length;
-    this.#bytes = new Uint8Array(this.#length * keys.length);
-    for (let place = 0; place < keys.length; place++) {
-      this.#bytes.set(encode(keys[(place * stride) % keys.length]!), place * this.#length);
+    this.#bytes = new Uint8Array(this.#requestBytes * keys.length);
+    for (let position = 0; position < keys.length; position++) {
+      this.#bytes.set(
+        encode(keys[(position * stride) % keys.length]!),
+        position * this.#requestBytes,
+      );
     }
   }
 
   /** Length of one request. */
   get requestBytes(): number {
-    return this.#length;
+    return this.#requestBytes;
   }
 
   /** Returns a view of the next `count` requests, or fewer at the end of the block. */
   take(count: number): Uint8Array {
-    const from = this.#next;
-    const taken = Math.min(count, this.#count - from);
-    this.#next = (from + taken) % this.#count;
-    return this.#bytes.subarray(from * this.#length, (from + taken) * this.#length);
+    const from = this.#nextPosition;
+    const takenCount = Math.min(count, this.#count - from);
+    this.#nextPosition = (from + takenCount) % this.#count;
+    return this.#bytes.subarray(
+      from * this.#requestBytes,
+      (from + takenCount) * this.#requestBytes,
+    );
   }
 }
 

@@ -2,8 +2,8 @@
 const examplesMax = 3;
 
 /** Formats a violated guarantee and its first few examples as one line. */
-export function brokenLine(promise: string, cases: readonly string[]): string {
+export function violationLine(guarantee: string, cases: readonly string[]): string {
   const examples = cases.slice(0, examplesMax).join('; ');
-  const more = cases.length > examplesMax ? '; …' : '';
-  return `${promise}: violated ${cases.length} times: ${examples}${more}`;
+  const ellipsis = cases.length > examplesMax ? '; …' : '';
+  return `${guarantee}: violated ${cases.length} times: ${examples}${ellipsis}`;
 }

@@ -1,27 +1,27 @@
 import { describe, expect, it } from 'vitest';
-import { History } from './history.js';
+import { AppendHistory } from './history.js';
 
-function historyAt() {
+function historyWithClock() {
   const clock = { ms: 0 };
-  return { clock, history: new History(() => clock.ms) };
+  return { clock, history: new AppendHistory(() => clock.ms) };
 }
 
 describe('a history', () => {
   it('numbers the tags of each worker, so that they are unique', () => {
-    const { history } = historyAt();
+    const { history } = historyWithClock();
     const tags = ['r1', 'r2', 'r1'].map((worker) => history.send(worker, 'k').tag);
     expect(tags).toEqual(['r1.1;', 'r2.1;', 'r1.2;']);
   });
 
   it('counts an append in flight as unknown', () => {
-    const { history } = historyAt();
+    const { history } = historyWithClock();
     history.send('r1', 'k');
     expect(history.counts()).toEqual({ done: 0, notDone: 0, unknown: 1 });
     expect(history.sent[0]!.settledMs).toBe(Number.POSITIVE_INFINITY);
   });
 
   it('records when a tag was sent, settled and acknowledged', () => {
-    const { clock, history } = historyAt();
+    const { clock, history } = historyWithClock();
     clock.ms = 5;
     const [first, second] = [history.send('r1', 'k'), history.send('r2', 'k')];
     clock.ms = 7;

@@ -1,5 +1,5 @@
 /** Records every append of a run, with its times and its outcome. */
-import type { Outcome } from './appending/appender.js';
+import type { AppendOutcome } from './appending/appender.js';
 
 /** One append of a tag to a key. */
 export interface SentTag {
@@ -9,21 +9,21 @@ export interface SentTag {
   readonly sentMs: number;
   /** When the outcome arrived; infinite while the append is in flight. */
   readonly settledMs: number;
-  readonly outcome: Outcome;
+  readonly outcome: AppendOutcome;
 }
 
-type Settling = { -readonly [name in keyof SentTag]: SentTag[name] };
+type MutableSentTag = { -readonly [name in keyof SentTag]: SentTag[name] };
 
-const underWay: Outcome = { type: 'unknown', reason: 'in flight' };
+const inFlight: AppendOutcome = { type: 'unknown', reason: 'in flight' };
 
-export class History {
+export class AppendHistory {
   /** All appends, in the order in which they were sent. */
   readonly sent: SentTag[] = [];
   /** The time of each acknowledgement, ascending. */
   readonly acknowledgedMs: number[] = [];
   readonly #nowMs: () => number;
-  readonly #counts = new Map<string, number>();
-  readonly #lastMs = new Map<string, number>();
+  readonly #tagCounts = new Map<string, number>();
+  readonly #lastAcknowledgedMs = new Map<string, number>();
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -31,39 +31,39 @@ export class History {
 
   /** Records that a worker sends its next tag now. */
   send(worker: string, key: string): SentTag {
-    const count = (this.#counts.get(worker) ?? 0) + 1;
-    this.#counts.set(worker, count);
+    const count = (this.#tagCounts.get(worker) ?? 0) + 1;
+    this.#tagCounts.set(worker, count);
     const sent: SentTag = {
       tag: `${worker}.${count};`,
       key,
       sentMs: this.#nowMs(),
       settledMs: Number.POSITIVE_INFINITY,
-      outcome: underWay,
+      outcome: inFlight,
     };
     this.sent.push(sent);
     return sent;
   }
 
   /** Records the outcome of an append. Call it once per tag. */
-  settle(sent: SentTag, outcome: Outcome): void {
-    const settling: Settling = sent;
-    settling.outcome = outcome;
-    settling.settledMs = this.#nowMs();
+  settle(sent: SentTag, outcome: AppendOutcome): void {
+    const record: MutableSentTag = sent;
+    record.outcome = outcome;
+    record.settledMs = this.#nowMs();
     if (outcome.type !== 'done') return;
-    this.acknowledgedMs.push(settling.settledMs);
-    this.#lastMs.set(workerOf(sent), settling.settledMs);
+    this.acknowledgedMs.push(record.settledMs);
+    this.#lastAcknowledgedMs.set(workerOf(sent), record.settledMs);
   }
 
   /** Returns the time of a worker's last acknowledgement, or -Infinity. */
-  lastMsOf(worker: string): number {
-    return this.#lastMs.get(worker) ?? Number.NEGATIVE_INFINITY;
+  lastAcknowledgedMsOf(worker: string): number {
+    return this.#lastAcknowledgedMs.get(worker) ?? Number.NEGATIVE_INFINITY;
   }
 
   /**
    * Counts the outcomes of workers whose names start with `prefix`. Appends in flight count as
    * unknown.
    */
-  counts(prefix = ''): Readonly<Record<Outcome['type'], number>> {
+  counts(prefix = ''): Readonly<Record<AppendOutcome['type'], number>> {
     const counts = { done: 0, notDone: 0, unknown: 0 };
     for (const { tag, outcome } of this.sent) if (tag.startsWith(prefix)) counts[outcome.type]++;
     return counts;

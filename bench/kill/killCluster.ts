@@ -4,11 +4,11 @@ import { groupPort } from '../../cli/cluster/groups/groupPorts.js';
 import { freeBasePort, freePorts } from '../../cli/freePorts.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
 import { spawnRaftchart } from '../benchProcess.js';
-import { idOf, KillableServers, type ServerNumber } from './killableServers.js';
+import { ProcessCluster, type ServerIndex, serverIdOf } from './killableServers.js';
 
 const serverCount = 3;
 
-export class KillCluster extends KillableServers {
+export class RaftchartCluster extends ProcessCluster {
   readonly name = 'killed';
   /** The Raft addresses, which native clients use too. */
   readonly addresses: readonly string[];
@@ -22,11 +22,11 @@ export class KillCluster extends KillableServers {
     folder: string,
     nodeArgs: readonly string[] = [],
     groups = 1,
-  ): Promise<KillCluster> {
+  ): Promise<RaftchartCluster> {
     const redisPorts = await freePorts(serverCount);
     const groupOffsets = Array.from({ length: groups }, (_, i) => groupPort(0, i + 1));
     const raftPorts = await Promise.all(redisPorts.map(() => freeBasePort(groupOffsets)));
-    return new KillCluster(folder, redisPorts, raftPorts, nodeArgs, groups);
+    return new RaftchartCluster(folder, redisPorts, raftPorts, nodeArgs, groups);
   }
 
   private constructor(
@@ -43,9 +43,9 @@ export class KillCluster extends KillableServers {
     this.addresses = raftPorts.map((port) => `127.0.0.1:${port}`);
   }
 
-  protected override spawn(server: ServerNumber, bootstrap: boolean): ManagedProcess {
-    const id = idOf(server);
-    const servers = this.addresses.map((address, i) => `${idOf(i)}=${address}`);
+  protected override spawn(server: ServerIndex, bootstrap: boolean): ManagedProcess {
+    const id = serverIdOf(server);
+    const servers = this.addresses.map((address, i) => `${serverIdOf(i)}=${address}`);
     const args = [
       'serve',
       `--id=${id}`,

@@ -25,10 +25,10 @@ describe('the options', () => {
   });
 
   it('are parsed from the arguments', () => {
-    const words = ['--rounds', '2', '--repeats=0', '--seconds=1', '--seed=7', '--pause=0'];
+    const args = ['--rounds', '2', '--repeats=0', '--seconds=1', '--seed=7', '--pause=0'];
     const changes = ['--members', '--change-seconds=600'];
     const cases = ['--case=slow-syncs', '--case', 'faults', '--kills=1'];
-    expect(parseOptions([...words, ...cases, ...changes, '--plot', 'pictures'])).toEqual({
+    expect(parseOptions([...args, ...cases, ...changes, '--plot', 'pictures'])).toEqual({
       runs: ['faults', 'members', 'slow-syncs'],
       kills: 1,
       rounds: 2,
@@ -51,8 +51,8 @@ describe('the options', () => {
       '--case takes one of faults, members, shards, big-values, slow-syncs, clock-jumps, ' +
         "busy-loops, not 'slow'",
     );
-    for (const without of ['--rounds=0', '--case=slow-syncs']) {
-      expect(parseOptions([without, '--plot=pictures'])).toMatch(/^--plot draws kills/u);
+    for (const conflictingFlag of ['--rounds=0', '--case=slow-syncs']) {
+      expect(parseOptions([conflictingFlag, '--plot=pictures'])).toMatch(/^--plot draws kills/u);
     }
   });
 });

@@ -6,9 +6,9 @@ import { type CaseName, killCases } from './cases/killCases.js';
  * A scenario: all faults, membership changes, slot moves, or leader kills under an adverse
  * condition.
  */
-export type RunName = 'faults' | 'members' | 'shards' | CaseName;
+export type ScenarioName = 'faults' | 'members' | 'shards' | CaseName;
 
-const runNames: readonly RunName[] = [
+const scenarioNames: readonly ScenarioName[] = [
   'faults',
   'members',
   'shards',
@@ -17,7 +17,7 @@ const runNames: readonly RunName[] = [
 
 export interface KillOptions {
   /** The scenarios to run, in order. */
-  readonly runs: readonly RunName[];
+  readonly runs: readonly ScenarioName[];
   /** Number of leader kills in the `faults` scenario. */
   readonly rounds: number;
   /** Number of rounds of each other fault. */
@@ -51,14 +51,14 @@ export const usage = [
   caseLine('faults', 'every fault, on an otherwise healthy cluster'),
   caseLine('members', 'members are replaced, added and removed; same as --members'),
   caseLine('shards', 'slots move between three groups; same as --shards'),
-  ...Object.entries(killCases).map(([name, { what }]) => caseLine(name, what)),
+  ...Object.entries(killCases).map(([name, { description }]) => caseLine(name, description)),
 ].join('\n');
 
-function caseLine(name: string, what: string): string {
-  return `                ${name.padEnd(12)} ${what}`;
+function caseLine(name: string, description: string): string {
+  return `                ${name.padEnd(12)} ${description}`;
 }
 
-const known = {
+const optionSpecs = {
   rounds: { type: 'string', default: '20' },
   repeats: { type: 'string', default: '3' },
   seconds: { type: 'string', default: '3' },
@@ -73,18 +73,18 @@ const known = {
 } satisfies NonNullable<ParseArgsConfig['options']>;
 
 /** Returns the options, or an error message if the arguments are invalid. */
-export function parseOptions(words: readonly string[]): KillOptions | string {
+export function parseOptions(args: readonly string[]): KillOptions | string {
   try {
     const { values } = parseArgs({
-      args: [...words],
-      options: known,
+      args: [...args],
+      options: optionSpecs,
     });
-    const named = [
+    const requested = [
       ...values.case,
       ...(['members', 'shards'] as const).filter((name) => values[name]),
     ];
-    const runs = runsNamed(named.length === 0 ? runNames : named);
-    const rounds = wholeNumber('rounds', values.rounds, 0, 1_000);
+    const runs = selectScenarios(requested.length === 0 ? scenarioNames : requested);
+    const rounds = parseInteger('rounds', values.rounds, 0, 1_000);
     if (values.plot !== undefined && (rounds === 0 || !runs.includes('faults'))) {
       throw new RangeError(
         '--plot draws kills of the leader: it needs the case faults, and --rounds of at least 1',
@@ -92,13 +92,13 @@ export function parseOptions(words: readonly string[]): KillOptions | string {
     }
     return {
       runs,
-      kills: wholeNumber('kills', values.kills, 1, 1_000),
+      kills: parseInteger('kills', values.kills, 1, 1_000),
       rounds,
-      repeats: wholeNumber('repeats', values.repeats, 0, 1_000),
-      seconds: wholeNumber('seconds', values.seconds, 1, 60),
-      changeSeconds: wholeNumber('change-seconds', values['change-seconds'], 1, 86_400),
-      seed: wholeNumber('seed', values.seed, 0, 2 ** 32 - 1),
-      pauseMs: wholeNumber('pause', values.pause, 0, 1_000),
+      repeats: parseInteger('repeats', values.repeats, 0, 1_000),
+      seconds: parseInteger('seconds', values.seconds, 1, 60),
+      changeSeconds: parseInteger('change-seconds', values['change-seconds'], 1, 86_400),
+      seed: parseInteger('seed', values.seed, 0, 2 ** 32 - 1),
+      pauseMs: parseInteger('pause', values.pause, 0, 1_000),
       plot: values.plot,
     };
   } catch (error) {
@@ -107,13 +107,13 @@ export function parseOptions(words: readonly string[]): KillOptions | string {
 }
 
 /** Returns the named scenarios in execution order. Throws on an unknown name. */
-function runsNamed(names: readonly string[]): readonly RunName[] {
-  const unknown = names.find((name) => !runNames.some((known) => known === name));
-  if (unknown === undefined) return runNames.filter((name) => names.includes(name));
-  throw new RangeError(`--case takes one of ${runNames.join(', ')}, not '${unknown}'`);
+function selectScenarios(names: readonly string[]): readonly ScenarioName[] {
+  const unknownName = names.find((name) => !scenarioNames.some((scenario) => scenario === name));
+  if (unknownName === undefined) return scenarioNames.filter((name) => names.includes(name));
+  throw new RangeError(`--case takes one of ${scenarioNames.join(', ')}, not '${unknownName}'`);
 }
 
-function wholeNumber(name: string, text: string, min: number, max: number): number {
+function parseInteger(name: string, text: string, min: number, max: number): number {
   const value = /^\d+$/u.test(text) ? Number(text) : Number.NaN;
   if (value >= min && value <= max) return value;
   throw new RangeError(`--${name} takes a whole number from ${min} to ${max}, not '${text}'`);

@@ -1,5 +1,5 @@
 /** Ids of the kill test's random streams for `draw`, distinct from those in sim/chance.ts. */
-export const killPurposes = {
+export const randomStreams = {
   quiet: 100,
   follower: 101,
   key: 102,

@@ -6,7 +6,7 @@ import { countsPerBin, type Gap } from './gaps.js';
 import type { RoundGaps } from './roundGaps.js';
 
 /** The time window that a row shows around its kill. */
-export const span = { binMs: 10, beforeMs: 250, afterMs: 1_500 } as const;
+export const rowWindow = { binMs: 10, beforeMs: 250, afterMs: 1_500 } as const;
 
 /** One leader kill, as stored in kill.jsonl. Times are in ms since the kill. */
 export interface KillRow {
@@ -27,40 +27,55 @@ export function killRows(
   gaps: readonly RoundGaps[],
 ): readonly KillRow[] {
   const kills = gaps.filter(({ round }) => round.fault === 'kill leader');
-  return kills.map(({ round: { number, beganMs, endedMs, wholeMs, before, after }, longest }) => ({
-    number,
-    counts: countsPerBin(
-      acknowledgedMs,
-      beganMs - span.beforeMs,
-      span.binMs,
-      binsUntil(endedMs - beganMs),
-    ),
-    gap: { fromMs: tenths(longest.fromMs - beganMs), toMs: tenths(longest.toMs - beganMs) },
-    wholeMs: tenths(wholeMs - beganMs),
-    leaders: [idOf(before), idOf(after)],
-  }));
+  return kills.map(
+    ({
+      round: {
+        number,
+        beganMs,
+        endedMs,
+        recoveredMs: wholeMs,
+        leaderBefore: before,
+        leaderAfter: after,
+      },
+      longest,
+    }) => ({
+      number,
+      counts: countsPerBin(
+        acknowledgedMs,
+        beganMs - rowWindow.beforeMs,
+        rowWindow.binMs,
+        binCount(endedMs - beganMs),
+      ),
+      gap: {
+        fromMs: roundToTenths(longest.fromMs - beganMs),
+        toMs: roundToTenths(longest.toMs - beganMs),
+      },
+      wholeMs: roundToTenths(wholeMs - beganMs),
+      leaders: [leaderIdOf(before), leaderIdOf(after)],
+    }),
+  );
 }
 
 /** Serializes the rows as JSON Lines. */
-export function rowsText(rows: readonly KillRow[]): string {
+export function serializeRows(rows: readonly KillRow[]): string {
   return rows.map((row) => `${JSON.stringify(row)}\n`).join('');
 }
 
 /** Parses the output of {@link serializeRows}. */
-export function rowsOf(text: string): readonly KillRow[] {
+export function parseRows(text: string): readonly KillRow[] {
   const lines = text.split('\n').filter((line) => line !== '');
   return lines.map((line) => JSON.parse(line) as KillRow);
 }
 
 /** Returns the number of bins in a row, which ends when the next round begins. */
-function binsUntil(endedMs: number): number {
-  return Math.floor((span.beforeMs + Math.min(endedMs, span.afterMs)) / span.binMs);
+function binCount(endedMs: number): number {
+  return Math.floor((rowWindow.beforeMs + Math.min(endedMs, rowWindow.afterMs)) / rowWindow.binMs);
 }
 
-function idOf(named: string): string {
-  return named.split(' ')[0]!;
+function leaderIdOf(leaderAndTerm: string): string {
+  return leaderAndTerm.split(' ')[0]!;
 }
 
-function tenths(ms: number): number {
+function roundToTenths(ms: number): number {
   return Math.round(ms * 10) / 10;
 }

@@ -3,30 +3,30 @@
 import type { ServerStatus } from '../../cli/cluster/clusterPolling.js';
 import { sleep } from '../../cli/polling.js';
 import type { Workers } from './appending/workers.js';
-import { faults } from './faults.js';
-import { type KillableServers, numberOf } from './killableServers.js';
+import { faultInjectors } from './faults.js';
+import { type ProcessCluster, serverIndexOf } from './killableServers.js';
 import {
+  type Outage,
   type PlannedRound,
-  type PlanOptions,
   plannedRounds,
   type Round,
-  type Span,
+  type RoundPlanOptions,
 } from './rounds.js';
-import { StallWatch } from './stallWatch.js';
+import { StallMonitor } from './stallWatch.js';
 
-export interface RunOptions extends PlanOptions {
+export interface RoundOptions extends RoundPlanOptions {
   /** How long servers stay suspended or followers stay down. */
   readonly seconds: number;
 }
 
 /** A round whose fault is over, but whose end time is not known yet. */
-type Begun = Omit<Round, 'endedMs' | 'stallMs'>;
+type OpenRound = Omit<Round, 'endedMs' | 'stallMs'>;
 
 /** How long the load continues after the last round. */
-const lastMs = 500;
+const cooldownMs = 500;
 
-export interface KillSite {
-  readonly cluster: KillableServers;
+export interface RoundContext {
+  readonly cluster: ProcessCluster;
   readonly workers: Workers;
   /** The history's clock. */
   readonly nowMs: () => number;
@@ -35,59 +35,65 @@ export interface KillSite {
 }
 
 /** Runs all rounds. Rejects if the cluster does not recover from a fault. */
-export async function killRun(site: KillSite, options: RunOptions): Promise<Round[]> {
-  const watch = new StallWatch();
+export async function runRounds(context: RoundContext, options: RoundOptions): Promise<Round[]> {
+  const stallMonitor = new StallMonitor();
   const rounds: Round[] = [];
-  let begun: Begun | undefined;
-  const finish = (endedMs: number): void => {
-    const stallMs = watch.takeLongestMs();
-    if (begun === undefined) return;
-    const round = { ...begun, endedMs, stallMs };
+  let openRound: OpenRound | undefined;
+  const finishRound = (endedMs: number): void => {
+    const stallMs = stallMonitor.takeLongestMs();
+    if (openRound === undefined) return;
+    const round = { ...openRound, endedMs, stallMs };
     rounds.push(round);
-    site.onRound(round);
+    context.onRound(round);
   };
   try {
     for (const planned of plannedRounds(options)) {
       await sleep(planned.quietMs);
-      begun = await play(site, planned, options, finish);
+      openRound = await runRound(context, planned, options, finishRound);
     }
-    await sleep(lastMs);
-    finish(site.nowMs());
+    await sleep(cooldownMs);
+    finishRound(context.nowMs());
   } finally {
-    watch.stop();
-    await site.workers.stop();
+    stallMonitor.stop();
+    await context.workers.stop();
   }
   return rounds;
 }
 
-async function play(
-  { cluster, nowMs }: KillSite,
+async function runRound(
+  { cluster, nowMs }: RoundContext,
   planned: PlannedRound,
-  { seconds }: RunOptions,
-  finishLast: (endedMs: number) => void,
-): Promise<Begun> {
+  { seconds }: RoundOptions,
+  finishPreviousRound: (endedMs: number) => void,
+): Promise<OpenRound> {
   const before = await cluster.caughtUp();
-  const leader = numberOf(before.id);
+  const leader = serverIndexOf(before.id);
   const follower = cluster.others(leader)[planned.follower]!;
   const beganMs = nowMs();
-  finishLast(beganMs);
-  const lastingMs = seconds * 1_000;
-  const outage = await faults[planned.fault]({ cluster, leader, follower, lastingMs, nowMs });
+  finishPreviousRound(beganMs);
+  const durationMs = seconds * 1_000;
+  const outage = await faultInjectors[planned.fault]({
+    cluster,
+    leader,
+    follower,
+    durationMs,
+    nowMs,
+  });
   const after = await cluster.caughtUp();
   return {
     ...planned,
     beganMs,
-    before: named(before),
-    after: named(after),
-    wholeMs: nowMs(),
-    ...noted(outage),
+    leaderBefore: leaderLabel(before),
+    leaderAfter: leaderLabel(after),
+    recoveredMs: nowMs(),
+    ...outageField(outage),
   };
 }
 
-function named({ id, term }: ServerStatus): string {
+function leaderLabel({ id, term }: ServerStatus): string {
   return `${id} in ${term}`;
 }
 
-function noted(outage: Span | undefined): { readonly outage?: Span } {
+function outageField(outage: Outage | undefined): { readonly outage?: Outage } {
   return outage === undefined ? {} : { outage };
 }

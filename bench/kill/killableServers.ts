@@ -13,14 +13,14 @@ const recoveryTimeoutMs = 60_000;
 const lagEntriesMax = 8;
 
 /** Identifies a server of a cluster; the first is 0. */
-export type ServerNumber = number;
+export type ServerIndex = number;
 
 /** Subclasses define how a server is spawned. Every wait rejects if a member exits on its own. */
-export abstract class KillableServers {
+export abstract class ProcessCluster {
   /** The port on which each server accepts clients, by server index. */
   readonly clientPorts: readonly number[];
   /** The servers that were started and not killed. */
-  readonly #processes = new Map<ServerNumber, ManagedProcess>();
+  readonly #processes = new Map<ServerIndex, ManagedProcess>();
   readonly #poller = new ClusterPoller(() => {
     for (const server of this.members) this.#processes.get(server)?.assertRunning();
     return this.statuses();
@@ -30,7 +30,7 @@ export abstract class KillableServers {
     this.clientPorts = clientPorts;
   }
 
-  protected abstract spawn(server: ServerNumber, bootstrap: boolean): ManagedProcess;
+  protected abstract spawn(server: ServerIndex, bootstrap: boolean): ManagedProcess;
 
   /** Fetches the status of each member. The default works for raftchart. */
   protected statuses(): Promise<ClusterStatus> {
@@ -38,7 +38,7 @@ export abstract class KillableServers {
   }
 
   /** The servers that should be running. */
-  get running(): readonly ServerNumber[] {
+  get running(): readonly ServerIndex[] {
     return [...this.#processes.keys()];
   }
 
@@ -47,7 +47,7 @@ export abstract class KillableServers {
   }
 
   /** The servers in the cluster's configuration. */
-  get members(): readonly ServerNumber[] {
+  get members(): readonly ServerIndex[] {
     return [...this.clientPorts.keys()];
   }
 
@@ -57,7 +57,7 @@ export abstract class KillableServers {
   }
 
   /** Returns all members except `server`. */
-  others(server: ServerNumber): ServerNumber[] {
+  others(server: ServerIndex): ServerIndex[] {
     return this.members.filter((other) => other !== server);
   }
 
@@ -68,12 +68,12 @@ export abstract class KillableServers {
   }
 
   /** Starts a server that is not running. */
-  start(server: ServerNumber, bootstrap = false): void {
+  start(server: ServerIndex, bootstrap = false): void {
     this.#processes.set(server, this.spawn(server, bootstrap));
   }
 
   /** Sends SIGKILL, and resolves when the process has exited. */
-  async kill(server: ServerNumber): Promise<void> {
+  async kill(server: ServerIndex): Promise<void> {
     const child = this.#processes.get(server);
     this.#processes.delete(server);
     await child?.kill();
@@ -84,22 +84,22 @@ export abstract class KillableServers {
   }
 
   /** Kills a server and starts it again at once. */
-  async restart(server: ServerNumber): Promise<void> {
+  async restart(server: ServerIndex): Promise<void> {
     await this.kill(server);
     this.start(server);
   }
 
   /** Freezes a server with SIGSTOP, like a machine that hangs, until {@link resume}. */
-  suspend(server: ServerNumber): void {
+  suspend(server: ServerIndex): void {
     this.#processes.get(server)!.signal('SIGSTOP');
   }
 
-  resume(server: ServerNumber): void {
+  resume(server: ServerIndex): void {
     this.#processes.get(server)!.signal('SIGCONT');
   }
 
   /** Returns a server's process, which may have exited on its own. */
-  protected processOf(server: ServerNumber): ManagedProcess | undefined {
+  protected processOf(server: ServerIndex): ManagedProcess | undefined {
     return this.#processes.get(server);
   }
 
@@ -110,7 +110,7 @@ export abstract class KillableServers {
 
   /** Waits for a leader, and returns its client port. */
   async leaderPort(): Promise<number> {
-    return this.clientPorts[numberOf((await this.leader()).id)]!;
+    return this.clientPorts[serverIndexOf((await this.leader()).id)]!;
   }
 
   /** Waits until all members have caught up with one leader, and returns its status. */
@@ -125,7 +125,7 @@ export abstract class KillableServers {
 }
 
 /** Bootstraps `cluster`, runs `use`, and kills all servers afterwards, even on failure. */
-export async function whileFounded<T>(cluster: KillableServers, use: () => Promise<T>): Promise<T> {
+export async function withCluster<T>(cluster: ProcessCluster, use: () => Promise<T>): Promise<T> {
   try {
     await cluster.startAll({ bootstrap: true });
     return await use();
@@ -135,11 +135,11 @@ export async function whileFounded<T>(cluster: KillableServers, use: () => Promi
 }
 
 /** Maps `s1` to 0. */
-export function numberOf(id: string): ServerNumber {
+export function serverIndexOf(id: string): ServerIndex {
   return Number(id.slice(1)) - 1;
 }
 
 /** Maps 0 to `s1`. */
-export function idOf(server: ServerNumber): string {
+export function serverIdOf(server: ServerIndex): string {
   return `s${server + 1}`;
 }

@@ -2,30 +2,30 @@
 
 import { sleep } from '../../cli/polling.js';
 import { draw } from '../../sim/chance.js';
-import type { ServerNumber } from './killableServers.js';
-import { killPurposes } from './killPurposes.js';
+import type { ServerIndex } from './killableServers.js';
+import { randomStreams } from './killPurposes.js';
 
 /** The part of a cluster that the killer needs. */
-export interface Victims {
-  readonly running: readonly ServerNumber[];
-  restart(server: ServerNumber): Promise<void>;
+export interface Restartable {
+  readonly running: readonly ServerIndex[];
+  restart(server: ServerIndex): Promise<void>;
 }
 
 /** Long enough for a killed server to recover, so that a majority stays up. */
-const everyMs = 5_000;
-const lookMs = 100;
+const killIntervalMs = 5_000;
+const stopPollMs = 100;
 
-export class Killer {
-  readonly #cluster: Victims;
+export class PeriodicKiller {
+  readonly #cluster: Restartable;
   readonly #seed: number;
-  readonly #working: Promise<void>;
+  readonly #loop: Promise<void>;
   #isStopped = false;
   #kills = 0;
 
-  constructor(cluster: Victims, seed: number) {
+  constructor(cluster: Restartable, seed: number) {
     this.#cluster = cluster;
     this.#seed = seed;
-    this.#working = this.#work();
+    this.#loop = this.#killRepeatedly();
   }
 
   get kills(): number {
@@ -35,20 +35,21 @@ export class Killer {
   /** Resolves once the last killed server has been restarted. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await this.#working;
+    await this.#loop;
   }
 
-  async #work(): Promise<void> {
-    while (await this.#isTime()) {
+  async #killRepeatedly(): Promise<void> {
+    while (await this.#waitForNextKill()) {
       const { running } = this.#cluster;
-      const drawn = draw(this.#seed, killPurposes.victim, this.#kills, 0);
-      await this.#cluster.restart(running[drawn % running.length]!);
+      const random = draw(this.#seed, randomStreams.victim, this.#kills, 0);
+      await this.#cluster.restart(running[random % running.length]!);
       this.#kills++;
     }
   }
 
-  async #isTime(): Promise<boolean> {
-    for (let ms = 0; ms < everyMs && !this.#isStopped; ms += lookMs) await sleep(lookMs);
+  async #waitForNextKill(): Promise<boolean> {
+    for (let ms = 0; ms < killIntervalMs && !this.#isStopped; ms += stopPollMs)
+      await sleep(stopPollMs);
     return !this.#isStopped;
   }
 }

@@ -25,49 +25,51 @@ import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { keepBenchFolder, makeBenchFolder } from '../benchProcess.js';
-import { caseRun } from './cases/caseRun.js';
+import { runCase } from './cases/caseRun.js';
 import { killCases } from './cases/killCases.js';
-import { faultRun } from './faultRun.js';
-import { type KillOptions, parseOptions, type RunName, usage } from './killOptions.js';
-import { membersRun } from './members/membersRun.js';
-import { shardsRun } from './shards/shardsRun.js';
+import { runFaults } from './faultRun.js';
+import { type KillOptions, parseOptions, type ScenarioName, usage } from './killOptions.js';
+import { runMembers } from './members/membersRun.js';
+import { runShards } from './shards/shardsRun.js';
 
 /** Returns a line for each violated guarantee. */
-async function run(
-  name: RunName,
+async function runScenario(
+  name: ScenarioName,
   options: KillOptions,
   folder: string,
 ): Promise<readonly string[]> {
-  const own = join(folder, name);
-  if (name === 'faults') return faultRun(options, own, print);
-  if (name === 'members') return membersRun(options, own, print);
-  if (name === 'shards') return shardsRun(options, own, print);
-  const kills = { ...options, rounds: options.kills, repeats: 0 };
-  return caseRun(killCases[name], kills, own, print);
+  const scenarioFolder = join(folder, name);
+  if (name === 'faults') return runFaults(options, scenarioFolder, print);
+  if (name === 'members') return runMembers(options, scenarioFolder, print);
+  if (name === 'shards') return runShards(options, scenarioFolder, print);
+  const caseOptions = { ...options, rounds: options.kills, repeats: 0 };
+  return runCase(killCases[name], caseOptions, scenarioFolder, print);
 }
 
-async function main(words: readonly string[]): Promise<number> {
-  const options = words.includes('--help') ? usage : parseOptions(words);
+async function main(args: readonly string[]): Promise<number> {
+  const options = args.includes('--help') ? usage : parseOptions(args);
   if (typeof options === 'string') {
     print(options);
     return options === usage ? 0 : 2;
   }
   const folder = makeBenchFolder('kill-');
-  const broken: string[] = [];
+  const violations: string[] = [];
   for (const name of options.runs) {
     print(`== ${name}`);
     try {
-      broken.push(...(await run(name, options, folder)).map((line) => `${name}: ${line}`));
+      violations.push(
+        ...(await runScenario(name, options, folder)).map((line) => `${name}: ${line}`),
+      );
     } catch (error) {
-      broken.push(`${name}: ${(error as Error).message}`);
+      violations.push(`${name}: ${(error as Error).message}`);
     }
     print('');
   }
   const load = loadavg()[0]!.toFixed(1);
   print(`Machine: ${availableParallelism()} processors, load average ${load} in the last minute`);
   print('');
-  for (const line of broken) print(`VIOLATED  ${line}`);
-  if (broken.length > 0) {
+  for (const line of violations) print(`VIOLATED  ${line}`);
+  if (violations.length > 0) {
     keepBenchFolder(folder);
     print(`Data and logs of the servers: ${folder}`);
     return 1;

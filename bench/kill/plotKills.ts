@@ -6,10 +6,10 @@
 
 import { median, percentile } from '../percentile.js';
 import { gapMs } from './gaps.js';
-import { type KillRow, span } from './killRows.js';
+import { type KillRow, rowWindow } from './killRows.js';
 import type { PlotTheme } from './plotTheme.js';
 
-const { binMs, beforeMs, afterMs } = span;
+const { binMs, beforeMs, afterMs } = rowWindow;
 
 /** Layout, in pixels. */
 const width = 960;
@@ -19,16 +19,16 @@ const top = 96;
 const rowHeight = 26;
 const curveHeight = 21;
 const bottom = 56;
-const msWidth = (width - left - right) / (beforeMs + afterMs);
+const pixelsPerMs = (width - left - right) / (beforeMs + afterMs);
 
 /** Returns a self-contained SVG, without external fonts, scripts or images. */
 export function plotKills(kills: readonly KillRow[], theme: PlotTheme): string {
   const counts = kills.flatMap((kill) => kill.counts);
   // Clips the top 1 % of the counts, which would flatten the rest.
-  const most = Math.max(1, percentile(Float64Array.from(counts).sort(), 99));
+  const countMax = Math.max(1, percentile(Float64Array.from(counts).sort(), 99));
   const height = top + kills.length * rowHeight + bottom;
-  const { title, figures } = wordsOf(kills);
-  const description = `${title}. ${kills.map(spoken).join(' ')}`;
+  const { title, figures } = captionsOf(kills);
+  const description = `${title}. ${kills.map(altTextOf).join(' ')}`;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" ` +
       `height="${height}" role="img" aria-labelledby="title description">`,
@@ -38,14 +38,14 @@ export function plotKills(kills: readonly KillRow[], theme: PlotTheme): string {
     `<rect class="paper" width="${width}" height="${height}" rx="8"/>`,
     `<text class="title" x="24" y="36">${title}</text>`,
     `<text class="hint" x="24" y="58">${figures}</text>`,
-    ...kills.flatMap((kill, i) => rowOf(kill, most, top + (i + 1) * rowHeight)),
-    ...axis(top + kills.length * rowHeight, most),
+    ...kills.flatMap((kill, i) => drawRow(kill, countMax, top + (i + 1) * rowHeight)),
+    ...drawAxis(top + kills.length * rowHeight, countMax),
     '</svg>',
     '',
   ].join('\n');
 }
 
-function wordsOf(kills: readonly KillRow[]) {
+function captionsOf(kills: readonly KillRow[]) {
   const gaps = kills.map(({ gap }) => gapMs(gap));
   const medianMs = gaps.length === 0 ? 0 : median(gaps);
   const longestMs = Math.max(0, ...gaps);
@@ -58,27 +58,30 @@ function wordsOf(kills: readonly KillRow[]) {
   };
 }
 
-function spoken({ number, gap }: KillRow): string {
+function altTextOf({ number, gap }: KillRow): string {
   return `Kill ${number}: nothing acknowledged for ${gapMs(gap).toFixed(0)} ms.`;
 }
 
-function rowOf(kill: KillRow, most: number, base: number): string[] {
+function drawRow(kill: KillRow, countMax: number, baselineY: number): string[] {
   const { number, counts, gap, wholeMs, leaders } = kill;
   const [from, to] = [xOf(gap.fromMs), xOf(gap.toMs)];
-  const scale = `scale(${tenths(binMs * msWidth, 1_000)} ${tenths(-curveHeight / most, 10_000)})`;
+  const scale =
+    `scale(${roundToSteps(binMs * pixelsPerMs, 1_000)} ` +
+    `${roundToSteps(-curveHeight / countMax, 10_000)})`;
   return [
-    `<rect class="gap" x="${tenths(from)}" y="${base - curveHeight}" ` +
-      `width="${tenths(to - from)}" height="${curveHeight}"/>`,
-    `<path class="ink" transform="translate(${left} ${base}) ${scale}" ` +
-      `d="${skyline(counts, most)}"/>`,
-    `<path class="rule" d="M${left} ${base}H${width - right}"/>`,
-    `<text class="label end" x="${left - 14}" y="${base - 6}">kill ${number}</text>`,
-    `<text class="gapText" x="${tenths((from + to) / 2)}" y="${base - 6}">` +
+    `<rect class="gap" x="${roundToSteps(from)}" y="${baselineY - curveHeight}" ` +
+      `width="${roundToSteps(to - from)}" height="${curveHeight}"/>`,
+    `<path class="ink" transform="translate(${left} ${baselineY}) ${scale}" ` +
+      `d="${histogramPath(counts, countMax)}"/>`,
+    `<path class="rule" d="M${left} ${baselineY}H${width - right}"/>`,
+    `<text class="label end" x="${left - 14}" y="${baselineY - 6}">kill ${number}</text>`,
+    `<text class="gapText" x="${roundToSteps((from + to) / 2)}" y="${baselineY - 6}">` +
       `${gapMs(gap).toFixed(0)} ms</text>`,
     ...(wholeMs <= afterMs
-      ? [`<circle class="whole" cx="${tenths(xOf(wholeMs))}" cy="${base}" r="3"/>`]
+      ? [`<circle class="whole" cx="${roundToSteps(xOf(wholeMs))}" cy="${baselineY}" r="3"/>`]
       : []),
-    `<text class="label" x="${width - right + 14}" y="${base - 6}">${leaders.join(' → ')}</text>`,
+    `<text class="label" x="${width - right + 14}" ` +
+      `y="${baselineY - 6}">${leaders.join(' → ')}</text>`,
   ];
 }
 
@@ -86,50 +89,59 @@ function rowOf(kill: KillRow, most: number, base: number): string[] {
  * Returns the outline of the histogram in integer units, which keeps the path short. Bars are
  * clipped at `countMax`.
  */
-function skyline(counts: readonly number[], most: number): string {
+function histogramPath(counts: readonly number[], countMax: number): string {
   let path = 'M0 0';
-  let [level, run] = [0, 0];
+  let [level, runLength] = [0, 0];
   for (const count of [...counts, 0]) {
-    const height = Math.min(count, most);
+    const height = Math.min(count, countMax);
     if (height !== level) {
-      if (run > 0) path += `h${run}`;
+      if (runLength > 0) path += `h${runLength}`;
       path += `v${height - level}`;
-      [level, run] = [height, 0];
+      [level, runLength] = [height, 0];
     }
-    run++;
+    runLength++;
   }
   return `${path}z`;
 }
 
-function axis(base: number, most: number): string[] {
+function drawAxis(baselineY: number, countMax: number): string[] {
   const marks = [500, 1_000, 1_500];
-  const zero = tenths(xOf(0));
+  const killX = roundToSteps(xOf(0));
   return [
-    `<path class="kill" d="M${zero} ${top - 6}V${base}"/>`,
-    `<text class="killText" x="${zero}" y="${top - 12}">kill -9</text>`,
+    `<path class="kill" d="M${killX} ${top - 6}V${baselineY}"/>`,
+    `<text class="killText" x="${killX}" y="${top - 12}">kill -9</text>`,
     `<text class="label" x="${width - right + 14}" y="${top - 12}">leaders</text>`,
     ...marks.map(
       (ms) =>
-        `<text class="label middle" x="${tenths(xOf(ms))}" y="${base + 20}">` +
+        `<text class="label middle" x="${roundToSteps(xOf(ms))}" y="${baselineY + 20}">` +
         `+${ms / 1_000} s</text>`,
     ),
-    `<circle class="whole" cx="${left + 3}" cy="${base + 38}" r="3"/>`,
-    `<text class="label" x="${left + 14}" y="${base + 42}">the killed server has ` +
-      `restarted and caught up; full height is ${most} or more appends per ${binMs} ` +
+    `<circle class="whole" cx="${left + 3}" cy="${baselineY + 38}" r="3"/>`,
+    `<text class="label" x="${left + 14}" y="${baselineY + 42}">the killed server has ` +
+      `restarted and caught up; full height is ${countMax} or more appends per ${binMs} ` +
       'ms</text>',
   ];
 }
 
 function xOf(ms: number): number {
-  const within = Math.min(Math.max(ms, -beforeMs), afterMs);
-  return left + (within + beforeMs) * msWidth;
+  const clampedMs = Math.min(Math.max(ms, -beforeMs), afterMs);
+  return left + (clampedMs + beforeMs) * pixelsPerMs;
 }
 
-function tenths(value: number, steps = 10): number {
+function roundToSteps(value: number, steps = 10): number {
   return Math.round(value * steps) / steps;
 }
 
-function styleOf({ paper, text, hint, rule, ink, kill, gap, whole }: PlotTheme): string {
+function styleOf({
+  background: paper,
+  text,
+  hint,
+  rule,
+  histogram: ink,
+  kill,
+  gap,
+  recovered: whole,
+}: PlotTheme): string {
   return [
     'text{font:12px sans-serif}',
     `.paper{fill:${paper}}`,

@@ -1,39 +1,39 @@
 /** Colours of the benchmark plots. */
 
 export interface PlotTheme {
-  readonly paper: string;
+  readonly background: string;
   readonly text: string;
   readonly hint: string;
   readonly rule: string;
   /** The acknowledgement histogram. */
-  readonly ink: string;
+  readonly histogram: string;
   /** The kill marker and the gap's label. */
   readonly kill: string;
   readonly gap: string;
   /** The marker for a completed recovery. */
-  readonly whole: string;
+  readonly recovered: string;
 }
 
 /** The keys become part of the plots' file names. */
 export const themes: Readonly<Record<'light' | 'dark', PlotTheme>> = {
   light: {
-    paper: '#ffffff',
+    background: '#ffffff',
     text: '#1e2633',
     hint: '#5b6577',
     rule: '#e3e8ef',
-    ink: '#4338ca',
+    histogram: '#4338ca',
     kill: '#c2255c',
     gap: '#fdeaf1',
-    whole: '#0f766e',
+    recovered: '#0f766e',
   },
   dark: {
-    paper: '#0d1117',
+    background: '#0d1117',
     text: '#f0f4f9',
     hint: '#8b95a5',
     rule: '#272e38',
-    ink: '#8f96ff',
+    histogram: '#8f96ff',
     kill: '#ff6b9d',
     gap: '#331624',
-    whole: '#5fd0bf',
+    recovered: '#5fd0bf',
   },
 };

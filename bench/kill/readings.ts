@@ -3,36 +3,36 @@
  * visible only while it leads; leaders are therefore killed until each server has led.
  */
 import { Redis } from 'ioredis';
-import { type KillableServers, numberOf, type ServerNumber } from './killableServers.js';
+import { type ProcessCluster, type ServerIndex, serverIndexOf } from './killableServers.js';
 import type { Reading } from './verifyReadings.js';
 
 /** Maximum number of leader kills. Each one elects either of the two other servers. */
-const changesMax = 20;
+const leaderKillsMax = 20;
 
 /** Reads `keys` through every server, and again through each server while it leads. */
 export async function takeReadings(
-  cluster: KillableServers,
+  cluster: ProcessCluster,
   keys: readonly string[],
 ): Promise<readonly Reading[]> {
   const readings: Reading[] = [];
-  const read = async (server: ServerNumber, leader: string): Promise<void> => {
-    const by = `s${server + 1} while ${leader} led`;
-    readings.push({ by, values: await valuesAt(cluster.clientPorts[server]!, keys) });
+  const read = async (server: ServerIndex, leader: string): Promise<void> => {
+    const source = `s${server + 1} while ${leader} led`;
+    readings.push({ source, values: await readValues(cluster.clientPorts[server]!, keys) });
   };
   let { id: leader } = await cluster.converged();
   for (const server of cluster.members) await read(server, leader);
-  const haveLed = new Set([leader]);
-  for (let i = 0; i < changesMax && haveLed.size < cluster.members.length; i++) {
-    await cluster.kill(numberOf(leader));
-    cluster.start(numberOf(leader));
+  const pastLeaders = new Set([leader]);
+  for (let i = 0; i < leaderKillsMax && pastLeaders.size < cluster.members.length; i++) {
+    await cluster.kill(serverIndexOf(leader));
+    cluster.start(serverIndexOf(leader));
     leader = (await cluster.caughtUp()).id;
-    if (!haveLed.has(leader)) await read(numberOf(leader), leader);
-    haveLed.add(leader);
+    if (!pastLeaders.has(leader)) await read(serverIndexOf(leader), leader);
+    pastLeaders.add(leader);
   }
   return readings;
 }
 
-async function valuesAt(port: number, keys: readonly string[]): Promise<Map<string, string>> {
+async function readValues(port: number, keys: readonly string[]): Promise<Map<string, string>> {
   const client = new Redis({ port, host: '127.0.0.1', retryStrategy: null });
   client.on('error', () => {});
   try {

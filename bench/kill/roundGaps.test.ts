@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest';
 import { gapsOfRounds, longestMsMax, medianGapMs, verifyGaps } from './roundGaps.js';
-import type { Fault, Round } from './rounds.js';
+import type { ProcessFault, Round } from './rounds.js';
 
-function round(fault: Fault, beganMs: number, endedMs: number): Round {
+function round(fault: ProcessFault, beganMs: number, endedMs: number): Round {
   const plan = { fault, number: 1, quietMs: 0, follower: 0 };
-  const noted = { before: 's1', after: 's2', wholeMs: endedMs, stallMs: 12 };
-  return { ...plan, ...noted, beganMs, endedMs };
+  const observations = { leaderBefore: 's1', leaderAfter: 's2', recoveredMs: endedMs, stallMs: 12 };
+  return { ...plan, ...observations, beganMs, endedMs };
 }
 
 /** Returns one acknowledgement every 10 ms, except during the gaps. */
 function acknowledgements(toMs: number, ...gaps: readonly (readonly [number, number])[]): number[] {
-  const all = Array.from({ length: toMs / 10 + 1 }, (_, i) => i * 10);
-  return all.filter((ms) => gaps.every(([from, to]) => ms <= from || ms >= to));
+  const times = Array.from({ length: toMs / 10 + 1 }, (_, i) => i * 10);
+  return times.filter((ms) => gaps.every(([from, to]) => ms <= from || ms >= to));
 }
 
 describe('the gaps of the rounds', () => {

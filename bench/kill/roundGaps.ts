@@ -4,7 +4,7 @@
 import { defaultSettings } from '../../machines/settings.js';
 import { median } from '../percentile.js';
 import { type Gap, gapMs, gapsWithin, longestGap } from './gaps.js';
-import type { Fault, Round } from './rounds.js';
+import type { ProcessFault, Round } from './rounds.js';
 
 /** Shorter gaps are reported only if they are the longest of their round. */
 export const reportedMsMin = 100;
@@ -21,8 +21,8 @@ export interface RoundGaps {
 }
 
 /** Only these faults have gap limits. The others remove the majority, so long gaps are expected. */
-const takesLeader: ReadonlySet<Fault> = new Set(['kill leader', 'stop leader']);
-const isBounded: ReadonlySet<Fault> = new Set([...takesLeader, 'stop follower']);
+const leaderFaults: ReadonlySet<ProcessFault> = new Set(['kill leader', 'stop leader']);
+const boundedFaults: ReadonlySet<ProcessFault> = new Set([...leaderFaults, 'stop follower']);
 
 /** Returns the gaps that end in each round. `acknowledgedMs` must be ascending. */
 export function gapsOfRounds(
@@ -40,17 +40,17 @@ export function gapsOfRounds(
  * Returns the median gap of the rounds that removed the leader, or undefined if there were none.
  */
 export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
-  const ms = gaps
-    .filter(({ round }) => takesLeader.has(round.fault))
+  const gapsMs = gaps
+    .filter(({ round }) => leaderFaults.has(round.fault))
     .map(({ longest }) => gapMs(longest));
-  return ms.length === 0 ? undefined : median(ms);
+  return gapsMs.length === 0 ? undefined : median(gapsMs);
 }
 
 /** Returns a line for each exceeded gap limit. */
 export function verifyGaps(gaps: readonly RoundGaps[]): readonly string[] {
   const medianMs = medianGapMs(gaps) ?? 0;
   const tooLong = gaps.filter(
-    ({ round, longest }) => isBounded.has(round.fault) && gapMs(longest) > longestMsMax,
+    ({ round, longest }) => boundedFaults.has(round.fault) && gapMs(longest) > longestMsMax,
   );
   const medianLine =
     `the median gap without a leader is ${medianMs.toFixed(0)} ms; it must be below ` +

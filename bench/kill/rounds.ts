@@ -1,6 +1,6 @@
 /** Plans the rounds of a trial, one fault each, and defines what is recorded per round. */
 import { draw } from '../../sim/chance.js';
-import { killPurposes } from './killPurposes.js';
+import { randomStreams } from './killPurposes.js';
 
 /**
  * *Kill* is SIGKILL followed by a restart; if a majority but not all servers are killed, they stay
@@ -8,7 +8,7 @@ import { killPurposes } from './killPurposes.js';
  * restarts the leader only after the others have elected, so its uncommitted entries must be
  * truncated.
  */
-export type Fault =
+export type ProcessFault =
   | 'kill leader'
   | 'stop leader'
   | 'stop follower'
@@ -18,7 +18,7 @@ export type Fault =
   | 'kill all';
 
 /** These run in order, after the leader kills. */
-const otherFaults: readonly Fault[] = [
+const otherFaults: readonly ProcessFault[] = [
   'stop leader',
   'stop follower',
   'kill followers',
@@ -28,7 +28,7 @@ const otherFaults: readonly Fault[] = [
 ];
 
 export interface PlannedRound {
-  readonly fault: Fault;
+  readonly fault: ProcessFault;
   /** Counts the rounds with this fault, from 1. */
   readonly number: number;
   /** Fault-free time before the round. */
@@ -44,22 +44,22 @@ export interface Round extends PlannedRound {
   /** When the next round began, or the load ended. */
   readonly endedMs: number;
   /** The leader and term before and after the fault. */
-  readonly before: string;
-  readonly after: string;
+  readonly leaderBefore: string;
+  readonly leaderAfter: string;
   /** The interval in which a majority was deliberately kept down. */
-  readonly outage?: Span;
+  readonly outage?: Outage;
   /** When all servers had caught up. */
-  readonly wholeMs: number;
+  readonly recoveredMs: number;
   /** The load generator's longest event-loop stall, which may account for part of a gap. */
   readonly stallMs: number;
 }
 
-export interface Span {
+export interface Outage {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-export interface PlanOptions {
+export interface RoundPlanOptions {
   /** Number of leader kills. */
   readonly rounds: number;
   /** Number of rounds of each other fault. */
@@ -71,15 +71,19 @@ const quietMsMin = 1_200;
 const quietMsMax = 1_600;
 
 /** Returns the rounds in order. The result is deterministic for the same options. */
-export function plannedRounds({ rounds, repeats, seed }: PlanOptions): readonly PlannedRound[] {
+export function plannedRounds({
+  rounds,
+  repeats,
+  seed,
+}: RoundPlanOptions): readonly PlannedRound[] {
   const faults = [
-    ...Array.from({ length: rounds }, (): Fault => 'kill leader'),
+    ...Array.from({ length: rounds }, (): ProcessFault => 'kill leader'),
     ...otherFaults.flatMap((fault) => Array.from({ length: repeats }, () => fault)),
   ];
   return faults.map((fault, i) => ({
     fault,
     number: i - faults.indexOf(fault) + 1,
-    quietMs: quietMsMin + (draw(seed, killPurposes.quiet, i, 0) % (quietMsMax - quietMsMin)),
-    follower: draw(seed, killPurposes.follower, i, 0) % 2,
+    quietMs: quietMsMin + (draw(seed, randomStreams.quiet, i, 0) % (quietMsMax - quietMsMin)),
+    follower: draw(seed, randomStreams.follower, i, 0) % 2,
   }));
 }

@@ -2,9 +2,9 @@
 
 const periodMs = 5;
 
-export class StallWatch {
+export class StallMonitor {
   readonly #timer: NodeJS.Timeout;
-  #lastMs = performance.now();
+  #lastTickMs = performance.now();
   #longestMs = 0;
 
   constructor() {
@@ -24,7 +24,7 @@ export class StallWatch {
 
   #tick(): void {
     const nowMs = performance.now();
-    this.#longestMs = Math.max(this.#longestMs, nowMs - this.#lastMs - periodMs);
-    this.#lastMs = nowMs;
+    this.#longestMs = Math.max(this.#longestMs, nowMs - this.#lastTickMs - periodMs);
+    this.#lastTickMs = nowMs;
   }
 }

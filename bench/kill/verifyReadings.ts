@@ -5,7 +5,7 @@ import { verifyTags } from './verifyTags.js';
 /** All values, as read through one server. */
 export interface Reading {
   /** Names the server and the leader at the time. */
-  readonly by: string;
+  readonly source: string;
   readonly values: ReadonlyMap<string, string>;
 }
 
@@ -17,29 +17,32 @@ export function verifyReadings(
   sent: readonly SentTag[],
   readings: readonly Reading[],
 ): readonly string[] {
-  let last: Reading | undefined;
+  let lastReading: Reading | undefined;
   return readings.flatMap((reading) => {
-    const before = last;
-    last = reading;
-    const isSame = before !== undefined && differing(before, reading, equals).length === 0;
+    const previous = lastReading;
+    lastReading = reading;
+    const isSame = previous !== undefined && differingKeys(previous, reading, equals).length === 0;
     if (isSame) return [];
-    const wrong = verifyTags(sent, reading.values).map(({ line }) => `${reading.by}: ${line}`);
-    const keys = before === undefined ? [] : differing(before, reading, extendsIt);
-    if (keys.length === 0) return wrong;
+    const violations = verifyTags(sent, reading.values).map(
+      ({ line }) => `${reading.source}: ${line}`,
+    );
+    const keys = previous === undefined ? [] : differingKeys(previous, reading, isPrefix);
+    if (keys.length === 0) return violations;
     return [
-      ...wrong,
-      `${reading.by}: differs from the previous reading (${before!.by}): ${keys.join(', ')}`,
+      ...violations,
+      `${reading.source}: differs from the previous ` +
+        `reading (${previous!.source}): ${keys.join(', ')}`,
     ];
   });
 }
 
-type Compare = (before: string, after: string) => boolean;
+type ValuePredicate = (before: string, after: string) => boolean;
 
-const equals: Compare = (before, after) => before === after;
-const extendsIt: Compare = (before, after) => after.startsWith(before);
+const equals: ValuePredicate = (before, after) => before === after;
+const isPrefix: ValuePredicate = (before, after) => after.startsWith(before);
 
-function differing(before: Reading, after: Reading, compare: Compare): string[] {
+function differingKeys(before: Reading, after: Reading, compare: ValuePredicate): string[] {
   const keys = new Set([...before.values.keys(), ...after.values.keys()]);
-  const of = ({ values }: Reading, key: string) => values.get(key) ?? '';
-  return [...keys].filter((key) => !compare(of(before, key), of(after, key)));
+  const valueOf = ({ values }: Reading, key: string) => values.get(key) ?? '';
+  return [...keys].filter((key) => !compare(valueOf(before, key), valueOf(after, key)));
 }

@@ -2,16 +2,16 @@
  * Checks the final values against the history of appends: the guarantees of docs/guarantees.md, as
  * far as append-only values can show them.
  */
-import { brokenLine } from './brokenLine.js';
+import { violationLine } from './brokenLine.js';
 import type { SentTag } from './history.js';
 
 /** A violated guarantee and its one-line description. */
-export interface Breach {
-  readonly promise: Law;
+export interface Violation {
+  readonly guarantee: Guarantee;
   readonly line: string;
 }
 
-type Law =
+type Guarantee =
   | 'acknowledged tags are present'
   | 'applied once'
   | 'rejected appends are absent'
@@ -20,7 +20,7 @@ type Law =
   | 'real-time order';
 
 /** An occurrence of a tag in a value. */
-interface Place {
+interface TagOccurrence {
   readonly tag: string;
   readonly key: string;
   /** The offset of the tag's end in the value. */
@@ -34,37 +34,44 @@ interface Place {
 export function verifyTags(
   sent: readonly SentTag[],
   values: ReadonlyMap<string, string>,
-): readonly Breach[] {
-  const byTag = new Map(sent.map((each) => [each.tag, each]));
-  const byKey = [...values].map(([key, value]) => placesIn(key, value));
-  const places = byKey.flat();
-  const seen = new Set(places.map(({ tag }) => tag));
-  const known = (place: Place): SentTag | undefined => {
-    const found = byTag.get(place.tag);
-    return found?.key === place.key ? found : undefined;
+): readonly Violation[] {
+  const byTag = new Map(sent.map((append) => [append.tag, append]));
+  const byKey = [...values].map(([key, value]) => occurrencesIn(key, value));
+  const occurrences = byKey.flat();
+  const seen = new Set(occurrences.map(({ tag }) => tag));
+  const appendOf = (occurrence: TagOccurrence): SentTag | undefined => {
+    const append = byTag.get(occurrence.tag);
+    return append?.key === occurrence.key ? append : undefined;
   };
-  const wrong: Record<Law, readonly string[]> = {
+  const examples: Record<Guarantee, readonly string[]> = {
     'acknowledged tags are present': sent
       .filter(({ tag, outcome }) => outcome.type === 'done' && !seen.has(tag))
-      .map(({ tag, key, settledMs }) => `${tag} in ${key}, acknowledged at ${seconds(settledMs)}`),
-    'applied once': repeated(places).map(({ tag, key }) => `${tag} in ${key}, again`),
-    'rejected appends are absent': places
-      .filter((place) => known(place)?.outcome.type === 'notDone')
+      .map(
+        ({ tag, key, settledMs }) =>
+          `${tag} in ${key}, acknowledged at ${formatSeconds(settledMs)}`,
+      ),
+    'applied once': duplicatesIn(occurrences).map(({ tag, key }) => `${tag} in ${key}, again`),
+    'rejected appends are absent': occurrences
+      .filter((occurrence) => appendOf(occurrence)?.outcome.type === 'notDone')
       .map(({ tag, key }) => `${tag} in ${key}`),
-    'only sent tags are present': places
-      .filter((place) => known(place) === undefined)
+    'only sent tags are present': occurrences
+      .filter((occurrence) => appendOf(occurrence) === undefined)
       .map(({ tag, key }) => `${JSON.stringify(tag)} in ${key}, never sent there`),
-    'the returned length matches': places.flatMap((place) => misplaced(place, known(place))),
-    'real-time order': byKey.flatMap((ofKey) =>
-      overtaken(ofKey.flatMap((place) => known(place) ?? [])),
+    'the returned length matches': occurrences.flatMap((occurrence) =>
+      checkReturnedLength(occurrence, appendOf(occurrence)),
+    ),
+    'real-time order': byKey.flatMap((keyOccurrences) =>
+      checkRealTimeOrder(keyOccurrences.flatMap((occurrence) => appendOf(occurrence) ?? [])),
     ),
   };
-  return Object.entries(wrong).flatMap(([promise, cases]) =>
-    cases.length === 0 ? [] : [{ promise: promise as Law, line: brokenLine(promise, cases) }],
+  return Object.entries(examples).flatMap(([guarantee, cases]) =>
+    cases.length === 0
+      ? []
+      : [{ guarantee: guarantee as Guarantee, line: violationLine(guarantee, cases) }],
   );
 }
 
-function placesIn(key: string, value: string): Place[] {
+function occurrencesIn(key: string, value: string): TagOccurrence[] {
   let end = 0;
   return (value.match(/[^;]*;|[^;]+$/gu) ?? []).map((tag) => {
     end += tag.length;
@@ -73,17 +80,17 @@ function placesIn(key: string, value: string): Place[] {
 }
 
 /** Returns every occurrence of a tag except its first. */
-function repeated(places: readonly Place[]): Place[] {
+function duplicatesIn(occurrences: readonly TagOccurrence[]): TagOccurrence[] {
   const seen = new Set<string>();
-  return places.filter(({ tag }) => {
-    const isAgain = seen.has(tag);
+  return occurrences.filter(({ tag }) => {
+    const isDuplicate = seen.has(tag);
     seen.add(tag);
-    return isAgain;
+    return isDuplicate;
   });
 }
 
 /** APPEND returns the new length of the value, so the tag must end at that offset. */
-function misplaced({ end }: Place, sent: SentTag | undefined): string[] {
+function checkReturnedLength({ end }: TagOccurrence, sent: SentTag | undefined): string[] {
   if (sent?.outcome.type !== 'done') return [];
   const { length = end } = sent.outcome;
   return length === end
@@ -95,25 +102,25 @@ function misplaced({ end }: Place, sent: SentTag | undefined): string[] {
  * Checks real-time order: a tag that was acknowledged before another was sent must precede it.
  * `inValue` lists the tags of one value in order.
  */
-function overtaken(inValue: readonly SentTag[]): string[] {
+function checkRealTimeOrder(inValue: readonly SentTag[]): string[] {
   let earliest: SentTag | undefined;
-  const wrong: string[] = [];
-  for (const each of inValue.toReversed()) {
-    if (earliest !== undefined && earliest.settledMs < each.sentMs) {
-      const [sent, settled] = [seconds(each.sentMs), seconds(earliest.settledMs)];
-      wrong.push(
-        `${each.tag} in ${each.key}, sent at ${sent}, ` +
+  const examples: string[] = [];
+  for (const append of inValue.toReversed()) {
+    if (earliest !== undefined && earliest.settledMs < append.sentMs) {
+      const [sent, settled] = [formatSeconds(append.sentMs), formatSeconds(earliest.settledMs)];
+      examples.push(
+        `${append.tag} in ${append.key}, sent at ${sent}, ` +
           `before ${earliest.tag}, settled at ${settled}`,
       );
     }
-    const isDone = each.outcome.type === 'done';
-    if (isDone && each.settledMs < (earliest?.settledMs ?? Number.POSITIVE_INFINITY)) {
-      earliest = each;
+    const isDone = append.outcome.type === 'done';
+    if (isDone && append.settledMs < (earliest?.settledMs ?? Number.POSITIVE_INFINITY)) {
+      earliest = append;
     }
   }
-  return wrong.toReversed();
+  return examples.toReversed();
 }
 
-function seconds(ms: number): string {
+function formatSeconds(ms: number): string {
   return `${(ms / 1000).toFixed(3)} s`;
 }

@@ -10,16 +10,16 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { compiledMainPath } from '../../cli/managedProcess.js';
 import { makeBenchFolder, spawnLogged } from '../benchProcess.js';
-import { figure, tableLines } from '../table.js';
+import { formatNumber, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';
 import { type MemoryPoint, type MemorySeries, plotMemory } from './plotMemory.js';
-import { ResidentPeaks } from './residentPeaks.js';
+import { PeakMemoryMonitor } from './residentPeaks.js';
 
-const megabytesOfInput = [1, 10, 100, 500, 1_000, 2_000];
-const picture = 'docs/pictures/mapreduce-memory.svg';
+const inputSizesMb = [1, 10, 100, 500, 1_000, 2_000];
+const picturePath = 'docs/pictures/mapreduce-memory.svg';
 
 /** The default of --memory-bytes, plus the overhead that docs/mapreduce.md allows. */
-const bound = 67 + 160;
+const limitMb = 67 + 160;
 
 const apps = [
   ['wordCount', 'word count'],
@@ -27,9 +27,9 @@ const apps = [
   ['sort', 'sort'],
 ] as const;
 
-interface Measured extends MemoryPoint {
+interface JobMemory extends MemoryPoint {
   /** Peak memory of the coordinating `mapreduce run` process. */
-  readonly run: number;
+  readonly coordinatorMb: number;
 }
 
 /** Prints a line per job and a table. Returns whether all workers stayed within the limit. */
@@ -37,21 +37,24 @@ export async function run(print: (line: string) => void, megabytesMax = Infinity
   const folder = makeBenchFolder();
   const path = join(folder, 'text.txt');
   const text = new GeneratedText(path);
-  const measured = new Map<string, Measured[]>(apps.map(([, title]) => [title, []]));
-  const sizes = megabytesOfInput.filter((size) => size <= megabytesMax);
+  const measured = new Map<string, JobMemory[]>(apps.map(([, title]) => [title, []]));
+  const sizes = inputSizesMb.filter((size) => size <= megabytesMax);
   for (const megabytes of sizes) {
     text.growTo(megabytes * 1e6);
     for (const [app, title] of apps) {
-      const one = await job(app, path, megabytes, folder);
-      measured.get(title)!.push(one);
-      print(`  ${title}, ${figure(megabytes)} MB: ${figure(one.worker)} MB per worker`);
+      const jobMemory = await measureJob(app, path, megabytes, folder);
+      measured.get(title)!.push(jobMemory);
+      print(
+        `  ${title}, ${formatNumber(megabytes)} MB: ` +
+          `${formatNumber(jobMemory.worker)} MB per worker`,
+      );
     }
   }
-  const rows = sizes.map((megabytes, at) => [
-    figure(megabytes),
+  const rows = sizes.map((megabytes, index) => [
+    formatNumber(megabytes),
     ...[...measured.values()].flatMap((points) => {
-      const { worker, run: coordinator } = points[at]!;
-      return [figure(worker), figure(coordinator)];
+      const { worker, coordinatorMb: coordinator } = points[index]!;
+      return [formatNumber(worker), formatNumber(coordinator)];
     }),
   ]);
   const header = ['input', ...apps.flatMap(([, title]) => [title, 'run'])];
@@ -61,32 +64,32 @@ export async function run(print: (line: string) => void, megabytesMax = Infinity
     title,
     points,
   }));
-  if (sizes.length === megabytesOfInput.length) {
-    writeFileSync(picture, plotMemory(series, bound));
-    print(`  ${picture} was drawn`);
+  if (sizes.length === inputSizesMb.length) {
+    writeFileSync(picturePath, plotMemory(series, limitMb));
+    print(`  ${picturePath} was drawn`);
   }
-  const most = Math.max(...series.flatMap(({ points }) => points.map(({ worker }) => worker)));
-  print(`  at most ${figure(most)} MB (target: ${bound})`);
-  return most <= bound;
+  const peakMb = Math.max(...series.flatMap(({ points }) => points.map(({ worker }) => worker)));
+  print(`  at most ${formatNumber(peakMb)} MB (target: ${limitMb})`);
+  return peakMb <= limitMb;
 }
 
 /** Runs one job, measures its memory and removes its output. */
-async function job(
+async function measureJob(
   app: string,
-  text: string,
+  inputPath: string,
   megabytes: number,
   folder: string,
-): Promise<Measured> {
+): Promise<JobMemory> {
   const out = join(folder, 'out');
-  const words = ['mapreduce', 'run', '--app', app, '--workers', '2', '--reduce', '2', '--out', out];
+  const args = ['mapreduce', 'run', '--app', app, '--workers', '2', '--reduce', '2', '--out', out];
   const child = spawnLogged(
-    [process.execPath, compiledMainPath, ...words, text],
+    [process.execPath, compiledMainPath, ...args, inputPath],
     join(folder, 'log'),
   );
-  const peaks = new ResidentPeaks(child.pid!);
+  const peaks = new PeakMemoryMonitor(child.pid!);
   const code = await child.ended;
   const { own, children } = peaks.stop();
   if (code !== 0) throw new Error(`the job exited with ${code}:\n${child.output()}`);
   rmSync(out, { recursive: true });
-  return { megabytes, worker: children / 1e6, run: own / 1e6 };
+  return { megabytes, worker: children / 1e6, coordinatorMb: own / 1e6 };
 }

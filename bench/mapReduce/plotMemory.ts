@@ -28,27 +28,27 @@ const labelHeight = 20;
 /**
  * Returns a self-contained SVG. The input sizes of the first series become the ticks of the x axis.
  */
-export function plotMemory(series: readonly MemorySeries[], bound: number): string {
+export function plotMemory(series: readonly MemorySeries[], limitMb: number): string {
   const sizes = series[0]!.points.map(({ megabytes }) => megabytes);
-  const x = logarithmic(sizes[0]!, sizes.at(-1)!);
+  const x = logScale(sizes[0]!, sizes.at(-1)!);
   const { width, height } = size;
   const title = 'Memory of a MapReduce worker, by the size of the input';
-  const range = `${named(sizes[0]!)} to ${named(sizes.at(-1)!)} of text`;
+  const range = `${formatSize(sizes[0]!)} to ${formatSize(sizes.at(-1)!)} of text`;
   const hint = `the most that either of two workers has had, in MB; ${range}`;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" ` +
       `height="${height}" role="img" aria-labelledby="title description">`,
     `<title id="title">${title}</title>`,
-    `<desc id="description">${series.map(spoken).join(' ')} Bound: ${bound} MB.</desc>`,
+    `<desc id="description">${series.map(altTextOf).join(' ')} Bound: ${limitMb} MB.</desc>`,
     `<style>${styles()}</style>`,
     `<rect class="paper" width="${width}" height="${height}" rx="8"/>`,
     `<text class="title" x="24" y="36">${title}</text>`,
     `<text class="hint" x="24" y="58">${hint}</text>`,
-    ...grid(sizes, x),
-    input(sizes, x),
-    ...boundLine(bound),
-    ...series.map(({ points }, at) => curve(points, at, x)),
-    ...labels(series),
+    ...drawGrid(sizes, x),
+    drawInputCurve(sizes, x),
+    ...drawLimit(limitMb),
+    ...series.map(({ points }, seriesIndex) => drawCurve(points, seriesIndex, x)),
+    ...drawLabels(series),
     '</svg>',
     '',
   ].join('\n');
@@ -56,86 +56,93 @@ export function plotMemory(series: readonly MemorySeries[], bound: number): stri
 
 type Scale = (value: number) => number;
 
-function logarithmic(from: number, to: number): Scale {
+function logScale(from: number, to: number): Scale {
   const { left, right } = area;
-  return (value) => tenths(left + ((right - left) * Math.log(value / from)) / Math.log(to / from));
+  return (value) =>
+    roundToTenths(left + ((right - left) * Math.log(value / from)) / Math.log(to / from));
 }
 
-function y(megabytes: number): number {
-  return tenths(area.bottom - ((area.bottom - area.top) * megabytes) / memoryMax);
+function yOf(megabytes: number): number {
+  return roundToTenths(area.bottom - ((area.bottom - area.top) * megabytes) / memoryMax);
 }
 
-function grid(sizes: readonly number[], x: Scale): string[] {
+function drawGrid(sizes: readonly number[], x: Scale): string[] {
   const { left, right, bottom } = area;
   return [
     ...memoryMarks.flatMap((mark) => [
-      `<path class="rule" d="M${left} ${y(mark)}H${right}"/>`,
-      `<text class="label end" x="${left - 12}" y="${y(mark) + 4}">${mark} MB</text>`,
+      `<path class="rule" d="M${left} ${yOf(mark)}H${right}"/>`,
+      `<text class="label end" x="${left - 12}" y="${yOf(mark) + 4}">${mark} MB</text>`,
     ]),
     ...sizes.map(
       (mark) =>
-        `<text class="label middle" x="${x(mark)}" y="${bottom + 24}">${named(mark)}</text>`,
+        `<text class="label middle" x="${x(mark)}" y="${bottom + 24}">${formatSize(mark)}</text>`,
     ),
     `<text class="label middle" x="${(left + right) / 2}" y="${bottom + 48}">input</text>`,
   ];
 }
 
 /** Draws a reference curve: the memory needed to hold the whole input. */
-function input(sizes: readonly number[], x: Scale): string {
+function drawInputCurve(sizes: readonly number[], x: Scale): string {
   const [from, steps] = [sizes[0]!, 40];
   const path = Array.from({ length: steps + 1 }, (_, step) => {
     const megabytes = from * (memoryMax / from) ** (step / steps);
-    return `${step === 0 ? 'M' : 'L'}${x(megabytes)} ${y(megabytes)}`;
+    return `${step === 0 ? 'M' : 'L'}${x(megabytes)} ${yOf(megabytes)}`;
   }).join('');
-  const at = 45;
+  const labelMb = 45;
   return (
     `<path class="input" d="${path}"/>` +
-    `<text class="label" x="${x(at) + 12}" y="${y(at) + 12}">the input itself</text>`
+    `<text class="label" x="${x(labelMb) + 12}" y="${yOf(labelMb) + 12}">the input itself</text>`
   );
 }
 
-function boundLine(bound: number): string[] {
+function drawLimit(limitMb: number): string[] {
   const { left, right } = area;
   return [
-    `<path class="bound" d="M${left} ${y(bound)}H${right}"/>`,
-    `<text class="boundText" x="${left + 8}" y="${y(bound) - 8}">` +
+    `<path class="bound" d="M${left} ${yOf(limitMb)}H${right}"/>`,
+    `<text class="boundText" x="${left + 8}" y="${yOf(limitMb) - 8}">` +
       `the bound: 64 MiB of pairs, and 160 MB for all else</text>`,
   ];
 }
 
-function curve(points: readonly MemoryPoint[], at: number, x: Scale): string {
-  const path = points.map(({ megabytes, worker }) => `${x(megabytes)} ${y(worker)}`).join('L');
+function drawCurve(points: readonly MemoryPoint[], seriesIndex: number, x: Scale): string {
+  const path = points.map(({ megabytes, worker }) => `${x(megabytes)} ${yOf(worker)}`).join('L');
   const dots = points.map(
-    ({ megabytes, worker }) => `<circle cx="${x(megabytes)}" cy="${y(worker)}" r="3.5"/>`,
+    ({ megabytes, worker }) => `<circle cx="${x(megabytes)}" cy="${yOf(worker)}" r="3.5"/>`,
   );
-  return `<g class="series s${at}"><path d="M${path}"/>${dots.join('')}</g>`;
+  return `<g class="series s${seriesIndex}"><path d="M${path}"/>${dots.join('')}</g>`;
 }
 
 /** Places a label at the end of each curve, without overlaps. */
-function labels(series: readonly MemorySeries[]): string[] {
+function drawLabels(series: readonly MemorySeries[]): string[] {
   const ends = series
-    .map(({ title, points }, at) => ({ title, at, worker: points.at(-1)!.worker }))
-    .sort((one, other) => other.worker - one.worker);
-  let above = -Infinity;
-  return ends.map(({ title, at, worker }) => {
-    above = Math.max(y(worker) + 4, above + labelHeight);
-    const words = `${title}: ${Math.round(worker)} MB`;
-    return `<text class="name s${at}" x="${area.right + 16}" y="${above}">${words}</text>`;
+    .map(({ title, points }, seriesIndex) => ({
+      title,
+      at: seriesIndex,
+      worker: points.at(-1)!.worker,
+    }))
+    .sort((a, b) => b.worker - a.worker);
+  let labelY = -Infinity;
+  return ends.map(({ title, at: seriesIndex, worker }) => {
+    labelY = Math.max(yOf(worker) + 4, labelY + labelHeight);
+    const label = `${title}: ${Math.round(worker)} MB`;
+    return (
+      `<text class="name s${seriesIndex}" ` + `x="${area.right + 16}" y="${labelY}">${label}</text>`
+    );
   });
 }
 
-function spoken({ title, points }: MemorySeries): string {
-  const each = points.map(
-    ({ megabytes, worker }) => `${Math.round(worker)} MB for ${named(megabytes)}`,
+function altTextOf({ title, points }: MemorySeries): string {
+  const descriptions = points.map(
+    ({ megabytes, worker }) => `${Math.round(worker)} MB for ${formatSize(megabytes)}`,
   );
-  return `${title}: ${each.join(', ')}.`;
+  return `${title}: ${descriptions.join(', ')}.`;
 }
 
-function named(megabytes: number): string {
+function formatSize(megabytes: number): string {
   return megabytes < 1_000 ? `${megabytes} MB` : `${megabytes / 1_000} GB`;
 }
 
-function tenths(value: number): number {
+function roundToTenths(value: number): number {
   return Math.round(value * 10) / 10;
 }
 
@@ -151,9 +158,19 @@ function styles(): string {
   ].join('');
 }
 
-function coloursOf({ paper, text, hint, rule, ink, kill, whole }: PlotTheme): string {
+function coloursOf({
+  background: paper,
+  text,
+  hint,
+  rule,
+  histogram: ink,
+  kill,
+  recovered: whole,
+}: PlotTheme): string {
   const lines = [ink, whole, text].map(
-    (colour, at) => `.s${at} path{stroke:${colour}}.s${at} circle,.name.s${at}{fill:${colour}}`,
+    (colour, seriesIndex) =>
+      `.s${seriesIndex} path{stroke:${colour}}.s${seriesIndex} ` +
+      `circle,.name.s${seriesIndex}{fill:${colour}}`,
   );
   return (
     `.paper{fill:${paper}}.title{fill:${text}}.hint,.label{fill:${hint}}.rule{stroke:${rule}}` +

@@ -2,18 +2,18 @@
 import { readFileSync } from 'node:fs';
 
 /** The kernel forgets a process's peak memory when it exits, so it must be sampled often. */
-const lookMs = 20;
+const sampleIntervalMs = 20;
 
 /** Tracks the peak resident memory (VmHWM) of a process and its direct children. */
-export class ResidentPeaks {
+export class PeakMemoryMonitor {
   readonly #pid: number;
   /** Peak memory by process id. */
-  readonly #bytes = new Map<number, number>();
+  readonly #peakBytes = new Map<number, number>();
   readonly #timer: NodeJS.Timeout;
 
   constructor(pid: number) {
     this.#pid = pid;
-    this.#timer = setInterval(() => this.#look(), lookMs);
+    this.#timer = setInterval(() => this.#sample(), sampleIntervalMs);
   }
 
   /**
@@ -21,25 +21,25 @@ export class ResidentPeaks {
    */
   stop(): { readonly own: number; readonly children: number } {
     clearInterval(this.#timer);
-    const own = this.#bytes.get(this.#pid) ?? 0;
-    this.#bytes.delete(this.#pid);
-    return { own, children: Math.max(0, ...this.#bytes.values()) };
+    const own = this.#peakBytes.get(this.#pid) ?? 0;
+    this.#peakBytes.delete(this.#pid);
+    return { own, children: Math.max(0, ...this.#peakBytes.values()) };
   }
 
-  #look(): void {
+  #sample(): void {
     for (const pid of [this.#pid, ...childrenOf(this.#pid)]) {
-      const [, kilobytes] = /^VmHWM:\s*(\d+) kB/mu.exec(read(`/proc/${pid}/status`)) ?? [];
-      if (kilobytes !== undefined) this.#bytes.set(pid, 1_024 * Number(kilobytes));
+      const [, kilobytes] = /^VmHWM:\s*(\d+) kB/mu.exec(readProcFile(`/proc/${pid}/status`)) ?? [];
+      if (kilobytes !== undefined) this.#peakBytes.set(pid, 1_024 * Number(kilobytes));
     }
   }
 }
 
 function childrenOf(pid: number): readonly number[] {
-  return (read(`/proc/${pid}/task/${pid}/children`).match(/\d+/gu) ?? []).map(Number);
+  return (readProcFile(`/proc/${pid}/task/${pid}/children`).match(/\d+/gu) ?? []).map(Number);
 }
 
 /** Returns an empty string if the process has exited. */
-function read(path: string): string {
+function readProcFile(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

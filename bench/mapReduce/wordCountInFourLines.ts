@@ -5,7 +5,7 @@ export const wordCountInFourLines: MapReduceApp<number> = {
   map: (_, contents, emit) => {
     for (const [word] of contents.matchAll(/[a-z]+/giu)) emit(word, 1);
   },
-  combine: (one, other) => one + other,
+  combine: (a, b) => a + b,
   reduce: (_, counts) => [...counts].reduce((sum, count) => sum + count),
 };
 

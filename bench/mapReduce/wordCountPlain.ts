@@ -14,6 +14,6 @@ lines.on('line', (line) => {
   }
 });
 lines.on('close', () => {
-  const sorted = [...counts].sort(([one], [other]) => (one < other ? -1 : 1));
+  const sorted = [...counts].sort(([a], [b]) => (a < b ? -1 : 1));
   process.stdout.write(sorted.map(([word, count]) => `${word} ${count}\n`).join(''));
 });

@@ -1,16 +1,16 @@
 /** Load as cluster clients make it: each key goes to the process that leads its group. */
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
-import type { Drive, Load } from '../cluster/load.js';
+import type { Load, LoadResult } from '../cluster/load.js';
 import { respGenerator } from '../cluster/respLoad.js';
-import type { Kind } from '../cluster/workload.js';
-import { allKeys } from '../cluster/workload.js';
-import type { KillCluster } from '../kill/killCluster.js';
+import type { OperationKind } from '../cluster/workload.js';
+import { benchKeys } from '../cluster/workload.js';
+import type { RaftchartCluster } from '../kill/killCluster.js';
 import { leaderPort } from './groupsView.js';
 
 /** Returns the benchmark keys that hash to a group's slots. */
 export function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[] {
-  return allKeys.filter((key) => {
+  return benchKeys.filter((key) => {
     const slot = keySlot(new TextEncoder().encode(key));
     return ranges.some(({ first, last }) => first <= slot && slot <= last);
   });
@@ -21,9 +21,9 @@ export function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly s
  * `outstanding` evenly.
  */
 export async function openGroupLoad(
-  cluster: KillCluster,
+  cluster: RaftchartCluster,
   groups: readonly ShardGroupReport[],
-  kind: Kind,
+  kind: OperationKind,
   outstanding: number,
 ): Promise<Load> {
   const loads: Load[] = [];
@@ -34,7 +34,7 @@ export async function openGroupLoad(
     loads.push(await generator.open(leaderPort(cluster, group), kind, share));
   }
   return {
-    drive: async (stop) => together(await Promise.all(loads.map((load) => load.drive(stop)))),
+    run: async (stop) => combineResults(await Promise.all(loads.map((load) => load.run(stop)))),
     close: () => {
       for (const load of loads) load.close();
     },
@@ -42,14 +42,14 @@ export async function openGroupLoad(
 }
 
 /** Combines the results of concurrent loads. Latencies are those of the slowest. */
-function together(drives: readonly Drive[]): Drive {
-  const most = (figure: keyof Drive) => Math.max(...drives.map((drive) => drive[figure]));
+function combineResults(results: readonly LoadResult[]): LoadResult {
+  const maxOf = (field: keyof LoadResult) => Math.max(...results.map((result) => result[field]));
   return {
-    operations: drives.reduce((sum, { operations }) => sum + operations, 0),
-    seconds: most('seconds'),
+    operations: results.reduce((sum, { operations }) => sum + operations, 0),
+    seconds: maxOf('seconds'),
     // All loads run in this process, so each reports the CPU time of all.
-    cpuSeconds: most('cpuSeconds'),
-    p50Ms: most('p50Ms'),
-    p99Ms: most('p99Ms'),
+    cpuSeconds: maxOf('cpuSeconds'),
+    p50Ms: maxOf('p50Ms'),
+    p99Ms: maxOf('p99Ms'),
   };
 }

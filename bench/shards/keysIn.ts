@@ -5,10 +5,10 @@ import type { Shards } from '../../services/shards/shardRanges.js';
 import { keyName } from '../cluster/workload.js';
 
 /** Returns the first `count` benchmark keys that hash into a slot range. */
-export function keysIn({ first, last }: Shards, count: number): string[] {
+export function keysInSlots({ first, last }: Shards, count: number): string[] {
   const keys: string[] = [];
-  for (let number = 0; keys.length < count; number++) {
-    const key = keyName(number);
+  for (let i = 0; keys.length < count; i++) {
+    const key = keyName(i);
     const slot = keySlot(latin1Bytes(key));
     if (first <= slot && slot <= last) keys.push(key);
   }

@@ -6,27 +6,27 @@
 import { sleep } from '../../cli/polling.js';
 import { RespClient } from '../cluster/respClient.js';
 
-const pauseMs = 10;
+const probeIntervalMs = 10;
 
 /**
  * Probes availability: writes some keys at a low rate, and tracks the longest time between two
  * responses.
  */
-export class LongestWait {
-  readonly #working: readonly Promise<void>[];
+export class AvailabilityProbe {
+  readonly #loops: readonly Promise<void>[];
   #longestMs = 0;
   #isStopped = false;
 
   /** Opens one connection per key to the process at `port`. */
   constructor(port: number, keys: readonly string[]) {
-    this.#working = keys.map((key) => this.#work(port, key));
+    this.#loops = keys.map((key) => this.#probe(port, key));
   }
 
   /**
    * Returns the longest time between two responses since the previous call, including the probe
    * interval.
    */
-  takeMs(): number {
+  takeLongestMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;
     return longestMs;
@@ -34,18 +34,18 @@ export class LongestWait {
 
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await Promise.all(this.#working);
+    await Promise.all(this.#loops);
   }
 
-  async #work(port: number, key: string): Promise<void> {
+  async #probe(port: number, key: string): Promise<void> {
     const client = new RespClient(port);
-    let answeredMs = performance.now();
+    let lastResponseMs = performance.now();
     while (!this.#isStopped) {
-      await sleep(pauseMs);
+      await sleep(probeIntervalMs);
       await client.command('SET', key, 'written');
       const nowMs = performance.now();
-      this.#longestMs = Math.max(this.#longestMs, nowMs - answeredMs);
-      answeredMs = nowMs;
+      this.#longestMs = Math.max(this.#longestMs, nowMs - lastResponseMs);
+      lastResponseMs = nowMs;
     }
     client.close();
   }

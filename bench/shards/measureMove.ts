@@ -7,19 +7,19 @@ import { slotCount } from '../../services/kv/store/keySlot.js';
 import type { Load } from '../cluster/load.js';
 import { respGenerator } from '../cluster/respLoad.js';
 import { valueBytes } from '../cluster/workload.js';
-import type { KillCluster } from '../kill/killCluster.js';
+import type { RaftchartCluster } from '../kill/killCluster.js';
 import { median } from '../percentile.js';
-import { figure, tableLines } from '../table.js';
-import { changePlan, leaderPort, preparedMove, settledGroups } from './groupsView.js';
-import { keysIn } from './keysIn.js';
-import { LongestWait } from './longestWait.js';
+import { formatNumber, tableLines } from '../table.js';
+import { applyPlanChange, leaderPort, prepareMove, settledGroups } from './groupsView.js';
+import { keysInSlots } from './keysIn.js';
+import { AvailabilityProbe } from './longestWait.js';
 
-const movingKeys = 100_000;
+const movingKeyCount = 100_000;
 /** These slots do not move, and receive the concurrent writes. */
-const staying = { first: 12_288, last: slotCount - 1 };
-const moving = { first: 0, last: staying.first - 1 };
+const stationarySlots = { first: 12_288, last: slotCount - 1 };
+const movingSlots = { first: 0, last: stationarySlots.first - 1 };
 const outstanding = 16;
-const calmMs = 1_000;
+const baselineMs = 1_000;
 
 /**
  * Regression thresholds. Both are relative to the time that writing the keys took in the same run,
@@ -33,8 +33,8 @@ const repeats = 4;
 /** Performs a move, and resolves with its duration in ms. */
 type Move = () => Promise<number>;
 
-interface Measured {
-  readonly megabytes: number;
+interface MoveResult {
+  readonly megabytesPerSecond: number;
   readonly speedup: number;
   readonly p99Ratio: number;
 }
@@ -44,43 +44,52 @@ interface Measured {
  * first move warms up the JIT and does not count.
  */
 export async function measureMove(
-  cluster: KillCluster,
+  cluster: RaftchartCluster,
   print: (line: string) => void,
 ): Promise<readonly string[]> {
   const [from, to] = (await settledGroups(cluster)).map(({ name }) => name) as [string, string];
-  await changePlan(cluster, { type: 'move', first: 0, last: slotCount - 1, group: from });
+  await applyPlanChange(cluster, { type: 'move', first: 0, last: slotCount - 1, group: from });
   const [group] = await settledGroups(cluster);
   const port = leaderPort(cluster, group!);
-  const keys = keysIn(moving, movingKeys);
-  const writeMs = await fill(port, keys);
+  const keys = keysInSlots(movingSlots, movingKeyCount);
+  const writeMs = await writeKeys(port, keys);
 
-  const load = await respGenerator(1, keysIn(staying, 1_000)).open(port, 'set', outstanding);
+  const load = await respGenerator(1, keysInSlots(stationarySlots, 1_000)).open(
+    port,
+    'set',
+    outstanding,
+  );
   const bytes = keys.length * (valueBytes + keys[0]!.length);
-  let taker = from;
+  let destination = from;
   const nextMove = () => {
-    taker = taker === from ? to : from;
-    return preparedMove(cluster, { ...moving, group: taker });
+    destination = destination === from ? to : from;
+    return prepareMove(cluster, { ...movingSlots, group: destination });
   };
   try {
-    const moves: Measured[] = [];
+    const moves: MoveResult[] = [];
     while (moves.length <= repeats)
-      moves.push(await measured(load, bytes, writeMs, await nextMove()));
+      moves.push(await timeMove(load, bytes, writeMs, await nextMove()));
     // The probes add load, so they run only during untimed moves.
-    const refusedMs = await longestRefusal(port, keys.slice(0, 32), load, nextMove);
-    return report(moves, refusedMs, writeMs, print);
+    const unavailableMs = await measureUnavailability(port, keys.slice(0, 32), load, nextMove);
+    return report(moves, unavailableMs, writeMs, print);
   } finally {
     load.close();
   }
 }
 
-async function measured(load: Load, bytes: number, writeMs: number, move: Move): Promise<Measured> {
-  await load.drive({ ms: calmMs });
-  const before = await load.drive({ ms: calmMs });
+async function timeMove(
+  load: Load,
+  bytes: number,
+  writeMs: number,
+  move: Move,
+): Promise<MoveResult> {
+  await load.run({ ms: baselineMs });
+  const before = await load.run({ ms: baselineMs });
   const moved = move();
-  const [tookMs, during] = await Promise.all([moved, load.drive({ ended: moved })]);
+  const [durationMs, during] = await Promise.all([moved, load.run({ ended: moved })]);
   return {
-    megabytes: bytes / 1e6 / (tookMs / 1_000),
-    speedup: writeMs / tookMs,
+    megabytesPerSecond: bytes / 1e6 / (durationMs / 1_000),
+    speedup: writeMs / durationMs,
     p99Ratio: during.p99Ms / before.p99Ms,
   };
 }
@@ -89,54 +98,59 @@ async function measured(load: Load, bytes: number, writeMs: number, move: Move):
  * Returns the longest time that a moving key was unavailable, minus its longest wait before the
  * move, in ms.
  */
-async function longestRefusal(
+async function measureUnavailability(
   port: number,
   keys: readonly string[],
   load: Load,
   nextMove: () => Promise<Move>,
 ): Promise<number> {
-  const waits = new LongestWait(port, keys);
+  const probe = new AvailabilityProbe(port, keys);
   let longestMs = 0;
   try {
-    for (let left = repeats; left > 0; left--) {
+    for (let remaining = repeats; remaining > 0; remaining--) {
       const move = await nextMove();
-      waits.takeMs();
-      await load.drive({ ms: calmMs });
-      const calmWaitMs = waits.takeMs();
+      probe.takeLongestMs();
+      await load.run({ ms: baselineMs });
+      const baselineWaitMs = probe.takeLongestMs();
       const moved = move();
-      await Promise.all([moved, load.drive({ ended: moved })]);
+      await Promise.all([moved, load.run({ ended: moved })]);
       // Lets the probes of the last slots receive their responses.
       await sleep(200);
-      longestMs = Math.max(longestMs, waits.takeMs() - calmWaitMs);
+      longestMs = Math.max(longestMs, probe.takeLongestMs() - baselineWaitMs);
     }
     return longestMs;
   } finally {
-    await waits.stop();
+    await probe.stop();
   }
 }
 
 function report(
-  [first, ...later]: readonly Measured[],
-  refusedMs: number,
+  [first, ...later]: readonly MoveResult[],
+  unavailableMs: number,
   writeMs: number,
   print: (line: string) => void,
 ): string[] {
   const { speedupMin, unavailablePercentMax } = thresholds;
-  const medianOf = (field: keyof Measured) => median(later.map((move) => move[field]));
-  const cellsOf = (field: keyof Measured) => [figure(first![field]), figure(medianOf(field))];
+  const medianOf = (field: keyof MoveResult) => median(later.map((move) => move[field]));
+  const cellsOf = (field: keyof MoveResult) => [
+    formatNumber(first![field]),
+    formatNumber(medianOf(field)),
+  ];
   const speedup = medianOf('speedup');
-  const percent = (100 * refusedMs) / writeMs;
-  print(`${movingKeys} keys of ${valueBytes} bytes move while ${outstanding} SETs are in flight`);
-  print(`Writing these keys took ${figure(writeMs)} ms`);
+  const percent = (100 * unavailableMs) / writeMs;
+  print(
+    `${movingKeyCount} keys of ${valueBytes} bytes move while ${outstanding} SETs are in flight`,
+  );
+  print(`Writing these keys took ${formatNumber(writeMs)} ms`);
   const rows = [
-    ['MB/s', ...cellsOf('megabytes'), ''],
+    ['MB/s', ...cellsOf('megabytesPerSecond'), ''],
     ['speed relative to writing the keys', ...cellsOf('speedup'), `≥ ${speedupMin}`],
     ['p99 of other slots, relative to before', ...cellsOf('p99Ratio'), ''],
-    ['longest unavailability of a slot, ms', '', figure(refusedMs), ''],
+    ['longest unavailability of a slot, ms', '', formatNumber(unavailableMs), ''],
     [
       'the same in % of the time to write the keys',
       '',
-      figure(percent),
+      formatNumber(percent),
       `≤ ${unavailablePercentMax}`,
     ],
   ];
@@ -144,18 +158,18 @@ function report(
   return [
     ...(speedup >= speedupMin
       ? []
-      : [`missed: a move is ${figure(speedup)} times as fast as writing`]),
+      : [`missed: a move is ${formatNumber(speedup)} times as fast as writing`]),
     ...(percent <= unavailablePercentMax
       ? []
-      : [`missed: a slot was unavailable for ${figure(refusedMs)} ms`]),
+      : [`missed: a slot was unavailable for ${formatNumber(unavailableMs)} ms`]),
   ];
 }
 
 /** Writes the keys, and returns the time taken in ms. */
-async function fill(port: number, keys: readonly string[]): Promise<number> {
+async function writeKeys(port: number, keys: readonly string[]): Promise<number> {
   const load = await respGenerator(1, keys).open(port, 'set', 256);
   try {
-    return 1_000 * (await load.drive({ operations: keys.length })).seconds;
+    return 1_000 * (await load.run({ operations: keys.length })).seconds;
   } finally {
     load.close();
   }

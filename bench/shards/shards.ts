@@ -3,24 +3,26 @@
  * a rebalance.
  */
 import { makeBenchFolder } from '../benchProcess.js';
-import { whileFounded } from '../kill/killableServers.js';
-import { KillCluster } from '../kill/killCluster.js';
+import { withCluster } from '../kill/killableServers.js';
+import { RaftchartCluster } from '../kill/killCluster.js';
 import { measureJoin } from './measureJoin.js';
 import { measureMove } from './measureMove.js';
 import { compareThroughput } from './throughput.js';
 
 /** Prints each missed target, and returns whether all were met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
-  const [one, three] = await Promise.all([
-    KillCluster.create(makeBenchFolder()),
-    KillCluster.create(makeBenchFolder(), [], 3),
+  const [oneGroup, threeGroups] = await Promise.all([
+    RaftchartCluster.create(makeBenchFolder()),
+    RaftchartCluster.create(makeBenchFolder(), [], 3),
   ]);
-  const missed = await whileFounded(three, async () => {
-    const slow = await whileFounded(one, () => compareThroughput(one, three, print));
+  const missed = await withCluster(threeGroups, async () => {
+    const missedThroughput = await withCluster(oneGroup, () =>
+      compareThroughput(oneGroup, threeGroups, print),
+    );
     print('');
-    const moving = await measureMove(three, print);
+    const missedMoves = await measureMove(threeGroups, print);
     print('');
-    return [...slow, ...moving, ...(await measureJoin(three, print))];
+    return [...missedThroughput, ...missedMoves, ...(await measureJoin(threeGroups, print))];
   });
   for (const line of missed) print(line);
   return missed.length === 0;

@@ -2,8 +2,8 @@
  * Compares the write throughput of three groups with that of one group, on three processes each.
  */
 import type { Load } from '../cluster/load.js';
-import type { KillCluster } from '../kill/killCluster.js';
-import { figure, tableLines } from '../table.js';
+import type { RaftchartCluster } from '../kill/killCluster.js';
+import { formatNumber, tableLines } from '../table.js';
 import { openGroupLoad } from './groupLoad.js';
 import { settledGroups } from './groupsView.js';
 
@@ -20,20 +20,26 @@ const warmUpMs = 10_000;
 
 /** Prints a table, and returns a line for each missed target. */
 export async function compareThroughput(
-  one: KillCluster,
-  three: KillCluster,
+  oneGroup: RaftchartCluster,
+  threeGroups: RaftchartCluster,
   print: (line: string) => void,
 ): Promise<readonly string[]> {
   const missed: string[] = [];
   const rows: string[][] = [];
   for (const { outstanding, ratioMin } of workloads) {
-    const [rival, rate] = await ratesInTurn([one, three], outstanding);
-    const ratio = rate! / rival!;
-    rows.push([`${outstanding}`, figure(rival!), figure(rate!), ratio.toFixed(2), `${ratioMin}`]);
+    const [baselineRate, rate] = await measureRates([oneGroup, threeGroups], outstanding);
+    const ratio = rate! / baselineRate!;
+    rows.push([
+      `${outstanding}`,
+      formatNumber(baselineRate!),
+      formatNumber(rate!),
+      ratio.toFixed(2),
+      `${ratioMin}`,
+    ]);
     if (ratio < ratioMin) {
-      const what = `SET, ${outstanding} outstanding`;
+      const label = `SET, ${outstanding} outstanding`;
       missed.push(
-        `missed: ${what}: three groups reach ${ratio.toFixed(2)} of the throughput of one`,
+        `missed: ${label}: three groups reach ${ratio.toFixed(2)} of the throughput of one`,
       );
     }
   }
@@ -44,8 +50,8 @@ export async function compareThroughput(
 }
 
 /** Returns the SETs per second of each cluster. */
-async function ratesInTurn(
-  clusters: readonly KillCluster[],
+async function measureRates(
+  clusters: readonly RaftchartCluster[],
   outstanding: number,
 ): Promise<number[]> {
   const totals: { readonly load: Load; operations: number; seconds: number }[] = [];
@@ -53,11 +59,11 @@ async function ratesInTurn(
     for (const cluster of clusters) {
       const load = await openGroupLoad(cluster, await settledGroups(cluster), 'set', outstanding);
       totals.push({ load, operations: 0, seconds: 0 });
-      await load.drive({ ms: warmUpMs });
+      await load.run({ ms: warmUpMs });
     }
     for (let round = 0; round < rounds; round++) {
       for (const total of totals) {
-        const { operations, seconds } = await total.load.drive({ ms: roundMs });
+        const { operations, seconds } = await total.load.run({ ms: roundMs });
         total.operations += operations;
         total.seconds += seconds;
       }

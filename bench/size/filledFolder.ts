@@ -6,18 +6,18 @@ import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import { type Entry, proposal } from '../../machines/entry.js';
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
-import { keyName, value } from '../cluster/workload.js';
+import { benchValue, keyName } from '../cluster/workload.js';
 
 const entriesPerWrite = 64;
 const writesInFlight = 256;
 const encoder = new TextEncoder();
-const valueBytes = encoder.encode(value);
+const encodedValue = encoder.encode(benchValue);
 
 /**
  * Appends `count` SETs of distinct keys to the log in `folder`, directly through the log store and
  * in the bootstrap term.
  */
-export async function fillFolder(folder: string, count: number): Promise<void> {
+export async function fillLog(folder: string, count: number): Promise<void> {
   const store = walStore({ disk: nodeDisk(folder) });
   const term = await new Promise<number>((resolve, reject) => {
     store.open((error, { currentTerm }) =>
@@ -25,17 +25,17 @@ export async function fillFolder(folder: string, count: number): Promise<void> {
     );
   });
   await new Promise<void>((resolve, reject) => {
-    const last = Math.ceil(count / entriesPerWrite);
-    let written = 0;
-    const writeMore = (durable: number): void => {
-      if (durable === last) return resolve();
-      while (written < Math.min(last, durable + writesInFlight)) {
-        const first = written * entriesPerWrite;
+    const writeCount = Math.ceil(count / entriesPerWrite);
+    let issuedCount = 0;
+    const writeMore = (durableCount: number): void => {
+      if (durableCount === writeCount) return resolve();
+      while (issuedCount < Math.min(writeCount, durableCount + writesInFlight)) {
+        const first = issuedCount * entriesPerWrite;
         const length = Math.min(entriesPerWrite, count - first);
         const entries = Array.from({ length }, (_, i) => setEntry(term, first + i));
-        const number = ++written;
+        const writeNumber = ++issuedCount;
         store.append({
-          number,
+          number: writeNumber,
           currentTerm: term,
           votedFor: undefined,
           isVote: false,
@@ -52,6 +52,6 @@ export async function fillFolder(folder: string, count: number): Promise<void> {
 
 /** Index 1 holds the bootstrap configuration, so the SETs start at index 2. */
 function setEntry(term: number, key: number): Entry {
-  const command = encodeCommand(operation.set, 0, encoder.encode(keyName(key)), valueBytes);
+  const command = encodeCommand(operation.set, 0, encoder.encode(keyName(key)), encodedValue);
   return { ...proposal('command', command), index: key + 2, term, stampMs: 1_700_000_000_000 };
 }

@@ -4,15 +4,15 @@
  */
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../../services/kv/store/kvStore.js';
-import { figure, tableLines } from '../table.js';
-import { collectedBytes } from './collectedBytes.js';
+import { formatNumber, tableLines } from '../table.js';
+import { liveBytes } from './collectedBytes.js';
 import { LoopPauses } from './loopPauses.js';
 
 const defaultKeys = 1_000_000;
 const valueBytes = 100;
 const keyDigits = 12;
 /** Commands applied per event-loop tick. */
-const commandsPerTurn = 64;
+const commandsPerTick = 64;
 /** Half of the minimum election timeout. */
 const pauseMsMax = 100;
 /** The chunk size in which a snapshot is installed or read from disk. */
@@ -20,33 +20,39 @@ const chunkBytes = 64 * 1024;
 
 /** Prints the table, and returns whether all pauses were within the limit. */
 export async function run(print: (line: string) => void, keys = defaultKeys): Promise<boolean> {
-  print(`Key-value store: ${figure(keys)} keys of 16 bytes, values of ${valueBytes}, one core`);
-  const before = collectedBytes();
+  print(
+    `Key-value store: ${formatNumber(keys)} keys of 16 bytes, values of ${valueBytes}, one core`,
+  );
+  const before = liveBytes();
   const store = new LoadedStore();
-  const load = await store.load(keys);
-  const perKey = (collectedBytes() - before) / keys;
-  const idle = await store.write(keys, false);
-  const busy = await store.write(keys, true);
-  const perKeyWritten = (collectedBytes() - before) / store.keys;
-  const snapshot = await pullSnapshot(store.machine);
+  const loadPauses = await store.load(keys);
+  const bytesPerKey = (liveBytes() - before) / keys;
+  const writePauses = await store.write(keys, false);
+  const snapshotWritePauses = await store.write(keys, true);
+  const bytesPerKeyAfterWrites = (liveBytes() - before) / store.keys;
+  const snapshot = await readSnapshot(store.machine);
   const restore = await restoreFrom(snapshot.chunks);
   const rows = [
-    ['memory per key, after loading', `${figure(perKey)} bytes`],
-    ['memory per key, after the writes below', `${figure(perKeyWritten)} bytes`],
-    ['snapshot, size', `${figure(snapshot.bytes / 1e6)} MB`],
-    ['snapshot, view taken in', `${figure(snapshot.freezeMs)} ms`],
-    ['snapshot, all slices', `${figure(snapshot.pauses.totalMs)} ms`],
-    ['restore', `${figure(restore.totalMs)} ms`],
+    ['memory per key, after loading', `${formatNumber(bytesPerKey)} bytes`],
+    ['memory per key, after the writes below', `${formatNumber(bytesPerKeyAfterWrites)} bytes`],
+    ['snapshot, size', `${formatNumber(snapshot.bytes / 1e6)} MB`],
+    ['snapshot, view taken in', `${formatNumber(snapshot.freezeMs)} ms`],
+    ['snapshot, all slices', `${formatNumber(snapshot.pauses.totalMs)} ms`],
+    ['restore', `${formatNumber(restore.totalMs)} ms`],
   ];
   for (const line of tableLines(['what', 'figure'], rows)) print(`  ${line}`);
   const phases: readonly (readonly [string, LoopPauses])[] = [
-    ['SET of new keys', load],
-    ['SET of old and new keys', idle],
-    ['the same, during snapshots', busy],
+    ['SET of new keys', loadPauses],
+    ['SET of old and new keys', writePauses],
+    ['the same, during snapshots', snapshotWritePauses],
     ['slices alone', snapshot.pauses],
     ['restore', restore],
   ];
-  const pauses = phases.map(([name, { p99, longest }]) => [name, figure(p99), figure(longest)]);
+  const pauses = phases.map(([name, { p99, longest }]) => [
+    name,
+    formatNumber(p99),
+    formatNumber(longest),
+  ]);
   for (const line of tableLines(['event-loop ticks, ms', 'p99', 'longest'], pauses)) {
     print(`  ${line}`);
   }
@@ -65,7 +71,7 @@ class LoadedStore {
 
   /** Sets `count` new keys. */
   load(count: number): Promise<LoopPauses> {
-    return this.#turns(count, () => this.keys++);
+    return this.#applyInTicks(count, () => this.keys++);
   }
 
   /**
@@ -74,9 +80,9 @@ class LoadedStore {
    */
   write(count: number, withSnapshots: boolean): Promise<LoopPauses> {
     let slices: Iterator<Uint8Array> | undefined;
-    return this.#turns(
+    return this.#applyInTicks(
       count,
-      () => (this.#index % 4 === 0 ? this.keys++ : scattered(this.#index) % this.keys),
+      () => (this.#index % 4 === 0 ? this.keys++ : hashIndex(this.#index) % this.keys),
       () => {
         if (!withSnapshots) return;
         slices ??= this.machine.snapshot()[Symbol.iterator]();
@@ -85,16 +91,16 @@ class LoadedStore {
     );
   }
 
-  async #turns(
+  async #applyInTicks(
     count: number,
     nextKey: () => number,
-    alsoDo: () => void = () => {},
+    onTick: () => void = () => {},
   ): Promise<LoopPauses> {
     const pauses = new LoopPauses();
-    for (let done = 0; done < count; done += commandsPerTurn) {
-      for (let n = Math.min(commandsPerTurn, count - done); n > 0; n--) this.#set(nextKey());
-      alsoDo();
-      await pauses.turn();
+    for (let done = 0; done < count; done += commandsPerTick) {
+      for (let n = Math.min(commandsPerTick, count - done); n > 0; n--) this.#set(nextKey());
+      onTick();
+      await pauses.endStep();
     }
     return pauses;
   }
@@ -107,17 +113,17 @@ class LoadedStore {
   }
 }
 
-async function pullSnapshot(machine: KvStateMachine) {
-  const begun = performance.now();
+async function readSnapshot(machine: KvStateMachine) {
+  const startMs = performance.now();
   const view = machine.snapshot();
-  const freezeMs = performance.now() - begun;
+  const freezeMs = performance.now() - startMs;
   const pauses = new LoopPauses();
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for (const slice of view) {
     bytes += slice.length;
     chunks.push(slice);
-    await pauses.turn();
+    await pauses.endStep();
   }
   return { freezeMs, pauses, chunks, bytes };
 }
@@ -128,11 +134,11 @@ async function restoreFrom(slices: readonly Uint8Array[]): Promise<LoopPauses> {
   for (const slice of slices) {
     for (let from = 0; from < slice.length; from += chunkBytes) {
       restoring.push(slice.subarray(from, from + chunkBytes));
-      await pauses.turn();
+      await pauses.endStep();
     }
   }
   restoring.finish();
-  await pauses.turn();
+  await pauses.endStep();
   return pauses;
 }
 
@@ -140,7 +146,7 @@ const utf8 = new TextEncoder();
 const keyBytes = (key: number) => utf8.encode(`key:${String(key).padStart(keyDigits, '0')}`);
 
 /** Hashes `index` to a deterministic pseudo-random number. */
-function scattered(index: number): number {
+function hashIndex(index: number): number {
   const mixed = Math.imul(index ^ (index >>> 15), 0x2c1b3c6d);
   return (mixed ^ (mixed >>> 13)) >>> 0;
 }

@@ -2,27 +2,27 @@
 import { percentile } from '../percentile.js';
 
 export class LoopPauses {
-  readonly #turnsMs: number[] = [];
-  #begun = performance.now();
+  readonly #stepsMs: number[] = [];
+  #stepStartMs = performance.now();
 
   /** Ends a step, and yields to the event loop. */
-  async turn(): Promise<void> {
+  async endStep(): Promise<void> {
     await new Promise((resolve) => setImmediate(resolve));
     const now = performance.now();
-    this.#turnsMs.push(now - this.#begun);
-    this.#begun = now;
+    this.#stepsMs.push(now - this.#stepStartMs);
+    this.#stepStartMs = now;
   }
 
   get totalMs(): number {
-    return this.#turnsMs.reduce((sum, ms) => sum + ms, 0);
+    return this.#stepsMs.reduce((sum, ms) => sum + ms, 0);
   }
 
   get longest(): number {
-    return this.#turnsMs.reduce((longest, ms) => Math.max(longest, ms), 0);
+    return this.#stepsMs.reduce((longest, ms) => Math.max(longest, ms), 0);
   }
 
   /** The 99th percentile of the step durations, in ms. */
   get p99(): number {
-    return percentile(Float64Array.from(this.#turnsMs).sort(), 99);
+    return percentile(Float64Array.from(this.#stepsMs).sort(), 99);
   }
 }

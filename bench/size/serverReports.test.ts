@@ -2,12 +2,12 @@ import { describe, expect, it } from 'vitest';
 import type { Status } from '../../actors/observing/status.js';
 import {
   caughtUpMs,
-  firstTime,
+  firstTimeWhen,
   type LoopSample,
-  latenessWithin,
   ledThroughout,
-  memoryWithin,
+  loopDelaysWithin,
   parseReports,
+  peakMemoryWithin,
   reportLine,
   type ServerReport,
 } from './serverReports.js';
@@ -31,41 +31,45 @@ describe('the log of a server', () => {
 });
 
 describe('the event-loop delay', () => {
-  const late = (atMs: number, lateMs: number, cpuMs = lateMs): LoopSample => ({
+  const sample = (atMs: number, delayMs: number, cpuMs = delayMs): LoopSample => ({
     atMs,
-    lateMs,
+    delayMs,
     cpuMs,
   });
 
   it('includes a delay that began in the interval and ended after it', () => {
-    const reports = [report(0, {}, [late(9, 4), late(20, 5)]), report(1, {}, [late(60, 31)])];
-    expect(latenessWithin(reports, 10, 30).longest).toBe(31);
-    expect(latenessWithin(reports, 10, 28).longest).toBe(5);
-    expect(latenessWithin(reports, 61, 70)).toEqual({ p99: Number.NaN, longest: 0, longestOwn: 0 });
+    const reports = [report(0, {}, [sample(9, 4), sample(20, 5)]), report(1, {}, [sample(60, 31)])];
+    expect(loopDelaysWithin(reports, 10, 30).longest).toBe(31);
+    expect(loopDelaysWithin(reports, 10, 28).longest).toBe(5);
+    expect(loopDelaysWithin(reports, 61, 70)).toEqual({
+      p99: Number.NaN,
+      longest: 0,
+      longestOwn: 0,
+    });
   });
 
   it('on CPU excludes time in which the process did not run', () => {
-    const reports = [report(0, {}, [late(10, 200, 30), late(20, 40, 90)])];
-    expect(latenessWithin(reports, 0, 30)).toMatchObject({ longest: 200, longestOwn: 40 });
+    const reports = [report(0, {}, [sample(10, 200, 30), sample(20, 40, 90)])];
+    expect(loopDelaysWithin(reports, 0, 30)).toMatchObject({ longest: 200, longestOwn: 40 });
   });
 
   it('has a 99th percentile', () => {
-    const samples = Array.from({ length: 100 }, (_, i) => late(i, i + 1));
-    expect(latenessWithin([report(0, {}, samples)], 0, 200).p99).toBe(99);
+    const samples = Array.from({ length: 100 }, (_, i) => sample(i, i + 1));
+    expect(loopDelaysWithin([report(0, {}, samples)], 0, 200).p99).toBe(99);
   });
 });
 
 describe('reports', () => {
   it('give the time at which a condition first held', () => {
     const reports = [report(5, { term: 1 }), report(6, { term: 2 }), report(7, { term: 2 })];
-    expect(firstTime(reports, ({ term }) => term === 2)).toBe(6);
-    expect(firstTime(reports, ({ term }) => term === 3)).toBeUndefined();
+    expect(firstTimeWhen(reports, ({ term }) => term === 2)).toBe(6);
+    expect(firstTimeWhen(reports, ({ term }) => term === 3)).toBeUndefined();
   });
 
   it('give the peak memory of an interval', () => {
     const reports = [report(5, {}), report(6, {}), report(7, {})];
-    expect(memoryWithin(reports, 4, 6)).toBe(60);
-    expect(memoryWithin(reports, 8, 9)).toBe(0);
+    expect(peakMemoryWithin(reports, 4, 6)).toBe(60);
+    expect(peakMemoryWithin(reports, 8, 9)).toBe(0);
   });
 });
 

@@ -11,7 +11,7 @@ export const samplePeriodMs = 5;
 /** One sample of the event-loop delay. */
 export interface LoopSample {
   readonly atMs: number;
-  readonly lateMs: number;
+  readonly delayMs: number;
   /** CPU time of all threads since the previous sample. */
   readonly cpuMs: number;
 }
@@ -39,50 +39,50 @@ export function parseReports(text: string): ServerReport[] {
 }
 
 /** Statistics of the event-loop delay, in ms. */
-export interface Lateness {
+export interface LoopDelays {
   readonly p99: number;
   readonly longest: number;
   /**
    * The longest delay, with each capped by the CPU time used. This excludes time in which the
    * process was descheduled.
    */
-  readonly longestOwn: number;
+  readonly longestOnCpu: number;
 }
 
 /** Returns the statistics of the delays that overlap [fromMs, toMs]. */
-export function latenessWithin(
+export function loopDelaysWithin(
   reports: readonly ServerReport[],
   fromMs: number,
   toMs: number,
-): Lateness {
-  const within = reports
+): LoopDelays {
+  const inRange = reports
     .flatMap(({ samples }) => samples)
-    .filter(({ atMs, lateMs }) => atMs >= fromMs && atMs - lateMs <= toMs);
-  const sorted = Float64Array.from(within, ({ lateMs }) => lateMs).sort();
-  const own = within.map(({ lateMs, cpuMs }) => Math.min(lateMs, cpuMs));
+    .filter(({ atMs, delayMs: lateMs }) => atMs >= fromMs && atMs - lateMs <= toMs);
+  const sorted = Float64Array.from(inRange, ({ delayMs: lateMs }) => lateMs).sort();
+  const onCpuDelays = inRange.map(({ delayMs: lateMs, cpuMs }) => Math.min(lateMs, cpuMs));
   return {
     p99: percentile(sorted, 99),
     longest: sorted.at(-1) ?? 0,
-    longestOwn: own.reduce((longest, ms) => Math.max(longest, ms), 0),
+    longestOnCpu: onCpuDelays.reduce((longest, ms) => Math.max(longest, ms), 0),
   };
 }
 
 /** Returns the time of the first report whose status matches, if any. */
-export function firstTime(
+export function firstTimeWhen(
   reports: readonly ServerReport[],
-  isWanted: (status: Status) => boolean,
+  predicate: (status: Status) => boolean,
 ): number | undefined {
-  return reports.find(({ status }) => isWanted(status))?.atMs;
+  return reports.find(({ status }) => predicate(status))?.atMs;
 }
 
 /** Returns the peak resident memory in [fromMs, toMs], in bytes. */
-export function memoryWithin(
+export function peakMemoryWithin(
   reports: readonly ServerReport[],
   fromMs: number,
   toMs: number,
 ): number {
-  const within = reports.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
-  return Math.max(0, ...within.map(({ rssBytes }) => rssBytes));
+  const inRange = reports.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
+  return Math.max(0, ...inRange.map(({ rssBytes }) => rssBytes));
 }
 
 /**
@@ -94,12 +94,12 @@ export function caughtUpMs(
   leader: readonly ServerReport[],
 ): number | undefined {
   let next = 0;
-  const last = follower.find(({ atMs, status }) => {
+  const caughtUpReport = follower.find(({ atMs, status }) => {
     while (next < leader.length && leader[next]!.atMs < atMs) next++;
-    const known = leader[next - 1];
-    return known !== undefined && status.lastApplied >= known.status.commitIndex;
+    const leaderReport = leader[next - 1];
+    return leaderReport !== undefined && status.lastApplied >= leaderReport.status.commitIndex;
   });
-  return last?.atMs;
+  return caughtUpReport?.atMs;
 }
 
 /** Returns whether a server led, in a single term, throughout [fromMs, toMs]. */
@@ -108,7 +108,7 @@ export function ledThroughout(
   fromMs: number,
   toMs: number,
 ): boolean {
-  const within = reports.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
-  const terms = new Set(within.map(({ status }) => status.term));
-  return terms.size === 1 && within.every(({ status }) => status.role === 'leader');
+  const inRange = reports.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
+  const terms = new Set(inRange.map(({ status }) => status.term));
+  return terms.size === 1 && inRange.every(({ status }) => status.role === 'leader');
 }

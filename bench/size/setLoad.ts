@@ -1,16 +1,16 @@
 /** A load of SETs over one connection, for any number of distinct keys. */
 import { openClosedLoop } from '../cluster/closedLoop.js';
 import type { Load } from '../cluster/load.js';
-import { encodeCommand } from '../cluster/respLoad.js';
+import { encodeRespCommand } from '../cluster/respLoad.js';
 import { ReplyScanner, replyAt } from '../cluster/respReply.js';
-import { keyName, value } from '../cluster/workload.js';
+import { benchValue, keyName } from '../cluster/workload.js';
 
 const okReplyBytes = '+OK\r\n'.length;
-const plus = 43;
-const zero = 48;
+const statusMarker = 43;
+const asciiZero = 48;
 const keyBytes = keyName(0).length;
-const request = encodeCommand('SET', keyName(0), value);
-const keyAt = new TextDecoder().decode(request).indexOf(keyName(0));
+const requestTemplate = encodeRespCommand('SET', keyName(0), benchValue);
+const keyOffset = new TextDecoder().decode(requestTemplate).indexOf(keyName(0));
 
 /** Keeps `outstanding` SETs in flight to `port`. `nextKey` returns the number of each key. */
 export function openSetLoad(
@@ -20,18 +20,18 @@ export function openSetLoad(
 ): Promise<Load> {
   return openClosedLoop(port, 1, outstanding, () => {
     const scanner = new ReplyScanner();
-    const beganMs: number[] = [];
+    const startMs: number[] = [];
     return {
-      requests: (count, nowMs) => {
-        for (let i = 0; i < count; i++) beganMs.push(nowMs);
-        return { bytes: setRequests(count, nextKey), count };
+      encodeRequests: (count, nowMs) => {
+        for (let i = 0; i < count; i++) startMs.push(nowMs);
+        return { bytes: encodeSets(count, nextKey), count };
       },
-      receive: (chunk, answered) => {
+      receive: (chunk, onResponse) => {
         scanner.scan(chunk, (bytes, start, end) => {
-          if (end - start !== okReplyBytes || bytes[start] !== plus) {
+          if (end - start !== okReplyBytes || bytes[start] !== statusMarker) {
             throw new Error(`SET: ${JSON.stringify(replyAt(bytes, start, end))}`);
           }
-          answered(beganMs.shift()!);
+          onResponse(startMs.shift()!);
         });
         return undefined;
       },
@@ -40,14 +40,14 @@ export function openSetLoad(
 }
 
 /** Encodes `count` SETs in one buffer. Key numbers have at most twelve digits. */
-export function setRequests(count: number, nextKey: () => number): Uint8Array {
-  const bytes = new Uint8Array(count * request.length);
-  for (let at = 0; at < bytes.length; at += request.length) {
-    bytes.set(request, at);
-    let left = nextKey();
-    for (let digit = at + keyAt + keyBytes - 1; left > 0; digit--) {
-      bytes[digit] = zero + (left % 10);
-      left = Math.floor(left / 10);
+export function encodeSets(count: number, nextKey: () => number): Uint8Array {
+  const bytes = new Uint8Array(count * requestTemplate.length);
+  for (let offset = 0; offset < bytes.length; offset += requestTemplate.length) {
+    bytes.set(requestTemplate, offset);
+    let remaining = nextKey();
+    for (let digitOffset = offset + keyOffset + keyBytes - 1; remaining > 0; digitOffset--) {
+      bytes[digitOffset] = asciiZero + (remaining % 10);
+      remaining = Math.floor(remaining / 10);
     }
   }
   return bytes;

@@ -13,17 +13,17 @@ import type { KvServerOptions } from '../../services/kv/kvServerOptions.js';
 import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
 import { spawnNode } from '../benchProcess.js';
 import { RespClient } from '../cluster/respClient.js';
-import { firstTime, parseReports, type ServerReport } from './serverReports.js';
+import { firstTimeWhen, parseReports, type ServerReport } from './serverReports.js';
 
 const serverPath = fileURLToPath(new URL('sizedServer.js', import.meta.url));
 /** Timeout for every wait. */
-const patienceMs = 120_000;
+const waitTimeoutMs = 120_000;
 
-export class SizedServer {
+export class MonitoredServer {
   readonly options: KvServerOptions;
   readonly #logPath: string;
   #process: ManagedProcess | undefined;
-  #lives = 0;
+  #startCount = 0;
   /** When the process was last started, in ms since the Unix epoch. */
   startedMs = 0;
 
@@ -37,13 +37,13 @@ export class SizedServer {
   }
 
   /** Initializes the server's empty folder. */
-  async found(): Promise<void> {
+  async bootstrap(): Promise<void> {
     await promisify(foundKvServer)(this.options);
   }
 
   start(): void {
     this.startedMs = performance.timeOrigin + performance.now();
-    const logPath = `${this.#logPath}${++this.#lives}`;
+    const logPath = `${this.#logPath}${++this.#startCount}`;
     this.#process = spawnNode([serverPath, JSON.stringify(this.options)], logPath);
   }
 
@@ -53,40 +53,43 @@ export class SizedServer {
   }
 
   /** Waits until `check` returns a value for the reports. Throws if the process exits first. */
-  until<T>(what: string, ask: (reports: readonly ServerReport[]) => T | undefined): Promise<T> {
-    return waitFor(`${what} at ${this.options.id}`, patienceMs, () => {
+  waitForReport<T>(
+    description: string,
+    check: (reports: readonly ServerReport[]) => T | undefined,
+  ): Promise<T> {
+    return waitFor(`${description} at ${this.options.id}`, waitTimeoutMs, () => {
       this.#process?.assertRunning();
-      return ask(this.reports());
+      return check(this.reports());
     });
   }
 
   /** Returns the same server with another folder and other settings. */
-  at(folder: string, settings: Partial<Settings>): SizedServer {
-    return new SizedServer({ ...this.options, folder, settings });
+  withFolder(folder: string, settings: Partial<Settings>): MonitoredServer {
+    return new MonitoredServer({ ...this.options, folder, settings });
   }
 
   /** Takes a snapshot, and returns when it was complete, in ms since the Unix epoch. */
   async snapshot(): Promise<number> {
-    const wanted = this.reports().at(-1)!.status.lastApplied;
+    const targetIndex = this.reports().at(-1)!.status.lastApplied;
     const client = new RespClient(this.redisPort);
     try {
       await client.command('RAFTCHART', 'SNAPSHOT');
     } finally {
       client.close();
     }
-    return this.until('a snapshot', (reports) =>
-      firstTime(reports, ({ snapshotIndex }) => snapshotIndex >= wanted),
+    return this.waitForReport('a snapshot', (reports) =>
+      firstTimeWhen(reports, ({ snapshotIndex }) => snapshotIndex >= targetIndex),
     );
   }
 
   /** Takes a snapshot that covers `entries`, and waits until the log is compacted. */
   async compact(entries: number): Promise<void> {
-    await this.until('all entries to be applied', (reports) =>
-      firstTime(reports, ({ lastApplied }) => lastApplied >= entries),
+    await this.waitForReport('all entries to be applied', (reports) =>
+      firstTimeWhen(reports, ({ lastApplied }) => lastApplied >= entries),
     );
     await this.snapshot();
-    await this.until('a compacted log', (reports) =>
-      firstTime(reports, ({ baseIndex }) => baseIndex > 0),
+    await this.waitForReport('a compacted log', (reports) =>
+      firstTimeWhen(reports, ({ baseIndex }) => baseIndex > 0),
     );
   }
 
@@ -104,20 +107,20 @@ export class SizedServer {
 
   /** Sends SIGKILL, and resolves when the process has exited. */
   async kill(): Promise<void> {
-    const running = this.#process;
+    const child = this.#process;
     this.#process = undefined;
-    await running?.kill();
+    await child?.kill();
   }
 }
 
 /** Waits until the servers have a leader and have applied its log, and returns the leader. */
-export async function findLeader(servers: readonly SizedServer[]): Promise<SizedServer> {
+export async function findLeader(servers: readonly MonitoredServer[]): Promise<MonitoredServer> {
   const statuses = async () =>
     servers.map((server) => {
       const status = server.reports().at(-1)?.status;
       return status && { ...status, leaderId: status.leaderId ?? null };
     });
-  const { id } = await new ClusterPoller(statuses, patienceMs).converged();
+  const { id } = await new ClusterPoller(statuses, waitTimeoutMs).converged();
   return servers.find(({ options }) => options.id === id)!;
 }
 
@@ -125,17 +128,17 @@ export async function findLeader(servers: readonly SizedServer[]): Promise<Sized
  * Creates `count` servers of one cluster, named s1, s2..., with free ports and folders under
  * `folder`.
  */
-export async function sizedServers(
+export async function createMonitoredServers(
   folder: string,
   count: number,
   settings: Partial<Settings> = {},
-): Promise<SizedServer[]> {
+): Promise<MonitoredServer[]> {
   const ports = await freePorts(2 * count);
   const ids = Array.from({ length: count }, (_, i) => `s${i + 1}`);
   const servers = Object.fromEntries(ids.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
   return ids.map(
     (id, i) =>
-      new SizedServer({
+      new MonitoredServer({
         id,
         cluster: 'size',
         servers,

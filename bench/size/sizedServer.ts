@@ -10,31 +10,33 @@ import { type LoopSample, reportLine, samplePeriodMs } from './serverReports.js'
 /** Interval between reports while the status does not change. */
 const reportPeriodMs = 50;
 
-function watch(status: () => Status): void {
+function startReporting(getStatus: () => Status): void {
   let samples: LoopSample[] = [];
   let lastMs = performance.now();
   let cpu = process.cpuUsage();
   let reportedMs = 0;
-  let last: Status | undefined;
+  let previous: Status | undefined;
   setInterval(() => {
     const nowMs = performance.now();
     const atMs = performance.timeOrigin + nowMs;
-    const used = process.cpuUsage(cpu);
+    const cpuUsed = process.cpuUsage(cpu);
     samples.push({
       atMs: Math.round(atMs),
-      lateMs: Math.max(0, nowMs - lastMs - samplePeriodMs),
-      cpuMs: (used.user + used.system) / 1000,
+      delayMs: Math.max(0, nowMs - lastMs - samplePeriodMs),
+      cpuMs: (cpuUsed.user + cpuUsed.system) / 1000,
     });
     cpu = process.cpuUsage();
     lastMs = nowMs;
-    const now = status();
-    const hasChanged = now.role !== last?.role || now.snapshotIndex !== last.snapshotIndex;
-    const hasApplied = now.lastApplied === now.lastIndex && last?.lastApplied !== last?.lastIndex;
-    last = now;
+    const current = getStatus();
+    const hasChanged =
+      current.role !== previous?.role || current.snapshotIndex !== previous.snapshotIndex;
+    const hasApplied =
+      current.lastApplied === current.lastIndex && previous?.lastApplied !== previous?.lastIndex;
+    previous = current;
     if (!hasChanged && !hasApplied && nowMs - reportedMs < reportPeriodMs) return;
     reportedMs = nowMs;
     const rssBytes = process.memoryUsage.rss();
-    process.stdout.write(reportLine({ atMs, status: now, rssBytes, samples }));
+    process.stdout.write(reportLine({ atMs, status: current, rssBytes, samples }));
     samples = [];
   }, samplePeriodMs);
 }
@@ -48,7 +50,7 @@ function main(argument: string): void {
   server.onFailure(fail);
   server.start((error) => {
     if (error !== undefined) fail(error);
-    watch(() => server.status());
+    startReporting(() => server.status());
   });
 }
 

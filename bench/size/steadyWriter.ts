@@ -6,7 +6,7 @@ import { openSetLoad } from './setLoad.js';
 const sliceMs = 200;
 
 /** Throughput and latency of the writes in an interval. */
-export interface Written {
+export interface WriteStats {
   readonly perSecond: number;
   readonly p99Ms: number;
   /** The interval, in ms since the Unix epoch. */
@@ -20,9 +20,9 @@ export class SteadyWriter {
 
   /** Keeps `outstanding` SETs of existing keys in flight to the leader at `port`. */
   static async open(port: number, outstanding: number, keys: number): Promise<SteadyWriter> {
-    let turn = 0;
+    let sequence = 0;
     // The multiplier is coprime to powers of ten, so every key is visited.
-    const nextKey = () => (++turn * 7_919) % keys;
+    const nextKey = () => (++sequence * 7_919) % keys;
     return new SteadyWriter(await openSetLoad(port, outstanding, nextKey));
   }
 
@@ -31,22 +31,22 @@ export class SteadyWriter {
   }
 
   /** Writes until `activity` settles. */
-  async writeDuring(happening: Promise<unknown>): Promise<Written> {
+  async writeDuring(activity: Promise<unknown>): Promise<WriteStats> {
     let isOver = false;
-    const end = () => {
+    const markOver = () => {
       isOver = true;
     };
-    const over = happening.finally(end);
-    over.catch(() => {});
+    const finished = activity.finally(markOver);
+    finished.catch(() => {});
     const fromMs = epochMs();
     let [operations, seconds, p99Ms] = [0, 0, 0];
     do {
-      const drive = await this.#load.drive({ ms: sliceMs });
-      operations += drive.operations;
-      seconds += drive.seconds;
-      p99Ms = Math.max(p99Ms, drive.p99Ms);
+      const result = await this.#load.run({ ms: sliceMs });
+      operations += result.operations;
+      seconds += result.seconds;
+      p99Ms = Math.max(p99Ms, result.p99Ms);
     } while (!isOver);
-    await over;
+    await finished;
     return { perSecond: operations / seconds, p99Ms, fromMs, toMs: epochMs() };
   }
 

@@ -3,93 +3,101 @@ import { type GrpcOperation, openGrpcLoad } from '../cluster/grpcLoad.js';
 import { concatenate, putAllRequest, rangeToRequest } from '../cluster/grpcMessage.js';
 import type { Load } from '../cluster/load.js';
 import {
-  encodeCommand,
+  encodeRespCommand,
   okReplyBytes,
   openRespLoad,
-  operations,
   type RespOperation,
+  respOperations,
   valueReplyBytes,
 } from '../cluster/respLoad.js';
-import { allKeys, value, valueBytes } from '../cluster/workload.js';
-import type { KeysOfGroups } from './keysOfGroups.js';
+import { benchKeys, benchValue, valueBytes } from '../cluster/workload.js';
+import type { CrossGroupKeys } from './keysOfGroups.js';
 
 /** A transactional workload, and the baseline that it is compared with. */
-export interface Pairing {
+export interface Comparison {
   readonly name: string;
-  readonly rivalName: string;
+  readonly baselineName: string;
   /** Regression threshold for the throughput relative to the baseline. */
   readonly ratioMin: number;
   open(port: number): Promise<Load>;
-  openRival(ports: { readonly own: number; readonly etcd: number }): Promise<Load>;
+  openBaseline(ports: { readonly raftchart: number; readonly etcd: number }): Promise<Load>;
 }
 
 const outstanding = 64;
 const connections = 8;
 
 /** Returns the comparisons in the order in which they are measured. */
-export function pairings(keys: KeysOfGroups): readonly Pairing[] {
-  return [writesOfTwo(keys), readsOfThree(keys), execOfOne];
+export function comparisons(keys: CrossGroupKeys): readonly Comparison[] {
+  return [twoGroupWrites(keys), threeGroupReads(keys), singleGroupExec];
 }
 
-const open = (operation: RespOperation) => (port: number) =>
+const respLoadOf = (operation: RespOperation) => (port: number) =>
   openRespLoad(operation, { port, connections, outstanding });
-const openEtcd = (operation: GrpcOperation) => (ports: { readonly etcd: number }) =>
+const etcdLoadOf = (operation: GrpcOperation) => (ports: { readonly etcd: number }) =>
   openGrpcLoad(operation, ports.etcd, connections, outstanding);
 
-function writesOfTwo(keys: KeysOfGroups): Pairing {
+function twoGroupWrites(keys: CrossGroupKeys): Comparison {
   return {
     name: 'MSET over two groups',
-    rivalName: 'etcd, a transaction of two puts',
+    baselineName: 'etcd, a transaction of two puts',
     ratioMin: 1.2,
-    open: open({
+    open: respLoadOf({
       name: 'MSET',
-      encode: (key) => encodeCommand('MSET', ...keys.spread(key, 2).flatMap((one) => [one, value])),
+      encode: (key) =>
+        encodeRespCommand(
+          'MSET',
+          ...keys.acrossGroups(key, 2).flatMap((groupKey) => [groupKey, benchValue]),
+        ),
       replyBytes: okReplyBytes,
     }),
-    openRival: openEtcd({
+    openBaseline: etcdLoadOf({
       name: 'transaction',
       method: 'Txn',
-      encode: (key) => putAllRequest([key, nextKey(key, 1)], value),
-      answerBytesMin: 0,
+      encode: (key) => putAllRequest([key, nextKey(key, 1)], benchValue),
+      responseBytesMin: 0,
     }),
   };
 }
 
-function readsOfThree(keys: KeysOfGroups): Pairing {
+function threeGroupReads(keys: CrossGroupKeys): Comparison {
   return {
     name: 'MGET over three groups',
-    rivalName: 'etcd, a range of three keys',
+    baselineName: 'etcd, a range of three keys',
     ratioMin: 1.3,
-    open: open({
+    open: respLoadOf({
       name: 'MGET',
-      encode: (key) => encodeCommand('MGET', ...keys.spread(key, 3)),
+      encode: (key) => encodeRespCommand('MGET', ...keys.acrossGroups(key, 3)),
       replyBytes: '*3\r\n'.length + 3 * valueReplyBytes,
     }),
-    openRival: openEtcd({
+    openBaseline: etcdLoadOf({
       name: 'range',
       method: 'Range',
       encode: (key) => rangeToRequest(key, nextKey(key, 3)),
       // The last keys have fewer than two successors.
-      answerBytesMin: valueBytes,
+      responseBytesMin: valueBytes,
     }),
   };
 }
 
-const execOfOne: Pairing = {
+const singleGroupExec: Comparison = {
   name: 'EXEC within one group',
-  rivalName: 'SET',
+  baselineName: 'SET',
   ratioMin: 0.7,
-  open: open({
+  open: respLoadOf({
     name: 'EXEC',
     encode: (key) =>
-      concatenate([encodeCommand('MULTI'), operations.set.encode(key), encodeCommand('EXEC')]),
+      concatenate([
+        encodeRespCommand('MULTI'),
+        respOperations.set.encode(key),
+        encodeRespCommand('EXEC'),
+      ]),
     commands: 3,
     replyBytes: '*1\r\n'.length + okReplyBytes,
   }),
-  openRival: ({ own }) => open(operations.set)(own),
+  openBaseline: ({ raftchart: own }) => respLoadOf(respOperations.set)(own),
 };
 
 /** Returns the key `distance` positions later, or a string above all keys if there is none. */
-function nextKey(key: string, places: number): string {
-  return allKeys[allKeys.indexOf(key) + places] ?? key.replace('key:0', 'key:1');
+function nextKey(key: string, distance: number): string {
+  return benchKeys[benchKeys.indexOf(key) + distance] ?? key.replace('key:0', 'key:1');
 }

@@ -6,25 +6,25 @@ import { connect } from 'node:net';
 import type { Address } from '../../actors/transport/address.js';
 import { addressText } from '../optionValues.js';
 import { Refusal } from '../refusal.js';
-import { RedisReplies, type RedisReply } from './redisReplies.js';
+import { type RedisReply, ReplyParser } from './redisReplies.js';
 
 /** Default timeout for replies. A server itself gives up on a command after 5,000 ms. */
-export const answerMsMax = 10_000;
+export const defaultReplyTimeoutMs = 10_000;
 
 /**
  * Sends the commands as one pipeline, preceded by AUTH if there is a password. Rejects with a
  * {@link Refusal}.
  */
-export async function askRedis(
+export async function sendRedisCommands(
   address: Address,
   commands: readonly (readonly string[])[],
   password?: string,
-  answerMs = answerMsMax,
+  timeoutMs = defaultReplyTimeoutMs,
 ): Promise<readonly RedisReply[]> {
-  if (password === undefined) return exchange(address, commands, answerMs);
-  const all = [['AUTH', password], ...commands];
-  const [authenticated, ...replies] = await exchange(address, all, answerMs);
-  assertNoError(address, authenticated!);
+  if (password === undefined) return exchange(address, commands, timeoutMs);
+  const pipeline = [['AUTH', password], ...commands];
+  const [authReply, ...replies] = await exchange(address, pipeline, timeoutMs);
+  assertNoError(address, authReply!);
   return replies;
 }
 
@@ -36,45 +36,47 @@ export function assertNoError(address: Address, reply: RedisReply): void {
 function exchange(
   address: Address,
   commands: readonly (readonly string[])[],
-  answerMs: number,
+  timeoutMs: number,
 ): Promise<readonly RedisReply[]> {
   return new Promise((resolve, reject) => {
-    const replies = new RedisReplies();
+    const parser = new ReplyParser();
     let isSent = false;
     const socket = connect(address);
     const fail = (reason: string): void => {
       clearTimeout(timer);
       socket.destroy();
       reject(
-        new Refusal(isSent ? unanswered(address, reason, commands) : unreached(address, reason)),
+        new Refusal(
+          isSent ? noReplyMessage(address, reason, commands) : unreachableMessage(address, reason),
+        ),
       );
     };
-    const timer = setTimeout(() => fail(`no reply within ${answerMs / 1000} s`), answerMs);
+    const timer = setTimeout(() => fail(`no reply within ${timeoutMs / 1000} s`), timeoutMs);
     socket.on('connect', () => {
       isSent = true;
-      socket.write(commands.map(encoded).join(''));
+      socket.write(commands.map(encodeCommand).join(''));
     });
     socket.on('error', ({ code, message }: NodeJS.ErrnoException) =>
       fail(code === 'ECONNREFUSED' ? 'connection refused' : message),
     );
     socket.on('close', () => fail('it closed the connection'));
     socket.on('data', (chunk) => {
-      const fault = replies.push(chunk);
-      if (fault !== undefined) return fail(fault);
-      if (replies.all.length < commands.length) return;
+      const parseError = parser.push(chunk);
+      if (parseError !== undefined) return fail(parseError);
+      if (parser.replies.length < commands.length) return;
       clearTimeout(timer);
       socket.destroy();
-      resolve(replies.all);
+      resolve(parser.replies);
     });
   });
 }
 
-function unreached(address: Address, reason: string): string {
+function unreachableMessage(address: Address, reason: string): string {
   const remedy = 'start servers with "raftchart start", or name a running one with --connect';
   return `no server at ${addressText(address)} (${reason}); ${remedy}`;
 }
 
-function unanswered(
+function noReplyMessage(
   address: Address,
   reason: string,
   commands: readonly (readonly string[])[],
@@ -85,7 +87,7 @@ function unanswered(
   return `${addressText(address)} did not reply (${reason}); ${remedy}`;
 }
 
-function encoded(words: readonly string[]): string {
-  const bulks = words.map((word) => `$${new TextEncoder().encode(word).length}\r\n${word}\r\n`);
-  return `*${words.length}\r\n${bulks.join('')}`;
+function encodeCommand(args: readonly string[]): string {
+  const bulks = args.map((arg) => `$${new TextEncoder().encode(arg).length}\r\n${arg}\r\n`);
+  return `*${args.length}\r\n${bulks.join('')}`;
 }

@@ -1,7 +1,7 @@
 /** Prevents a server from starting in a folder that was not bootstrapped for it. */
 
 import { Refusal } from '../refusal.js';
-import { folderContent, foreignFolder } from './foundCluster.js';
+import { folderContent, validateFolderOwner } from './foundCluster.js';
 import type { InitOptions } from './init.js';
 
 /** Rejects with a {@link Refusal} if the folder is empty or belongs to another server. */
@@ -12,12 +12,14 @@ export async function assertFounded({
 }: Omit<InitOptions, 'servers'>): Promise<void> {
   const content = await folderContent(data);
   if (content.type === 'empty') {
-    const first = 'for a new cluster, run "init" or pass --bootstrap once';
-    const lost =
+    const newClusterAdvice = 'for a new cluster, run "init" or pass --bootstrap once';
+    const lostDataAdvice =
       'if it has lost its data, start it with --join under a new id, and swap it in with ' +
       '"raftchart member replace"';
-    throw new Refusal(`server ${id} was never bootstrapped in ${data}: ${first}; ${lost}`);
+    throw new Refusal(
+      `server ${id} was never bootstrapped in ${data}: ${newClusterAdvice}; ${lostDataAdvice}`,
+    );
   }
-  const foreign = foreignFolder(data, content, { cluster, id });
-  if (foreign !== undefined) throw new Refusal(foreign);
+  const ownerError = validateFolderOwner(data, content, { cluster, id });
+  if (ownerError !== undefined) throw new Refusal(ownerError);
 }

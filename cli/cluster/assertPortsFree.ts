@@ -14,27 +14,32 @@ import { groupAddress } from './groups/groupPorts.js';
  */
 export async function assertPortsFree({ servers }: ClusterPlan, groups = 1): Promise<void> {
   for (const { id, redisPort, raftPort } of servers) {
-    await assertFree(redisPort, `the Redis clients of server ${id}`);
-    for (let number = 1; number <= groups; number++) {
-      const whose = `the Raft traffic of server ${id}`;
-      await assertFree(groupAddress({ host: loopback, port: raftPort }, number).port, whose);
+    await assertPortFree(redisPort, `the Redis clients of server ${id}`);
+    for (let groupNumber = 1; groupNumber <= groups; groupNumber++) {
+      const purpose = `the Raft traffic of server ${id}`;
+      await assertPortFree(
+        groupAddress({ host: loopback, port: raftPort }, groupNumber).port,
+        purpose,
+      );
     }
   }
 }
 
-async function assertFree(port: number, whose: string): Promise<void> {
+async function assertPortFree(port: number, purpose: string): Promise<void> {
   const error = await probePort(port);
-  if (error !== undefined) throw new Refusal(explanation(port, whose, error), { cause: error });
+  if (error !== undefined)
+    throw new Refusal(portErrorMessage(port, purpose, error), { cause: error });
 }
 
-function explanation(
+function portErrorMessage(
   port: number,
-  whose: string,
+  purpose: string,
   { code, message }: NodeJS.ErrnoException,
 ): string {
-  const where = `port ${port} on ${loopback}, needed for ${whose},`;
+  const subject = `port ${port} on ${loopback}, needed for ${purpose},`;
   const remedy = `choose others with --port (the ports ${raftPortOffset} above them are used too)`;
-  if (code === 'EADDRINUSE') return `${where} is taken by another program; stop that, or ${remedy}`;
-  if (code === 'EACCES') return `${where} may not be opened by this user; ${remedy}`;
-  return `${where} cannot be opened: ${message}; ${remedy}`;
+  if (code === 'EADDRINUSE')
+    return `${subject} is taken by another program; stop that, or ${remedy}`;
+  if (code === 'EACCES') return `${subject} may not be opened by this user; ${remedy}`;
+  return `${subject} cannot be opened: ${message}; ${remedy}`;
 }

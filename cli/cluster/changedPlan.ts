@@ -19,9 +19,9 @@ import { folderContent } from './foundCluster.js';
  * then does not describe the cluster. Returns undefined otherwise. Rejects with a `Refusal` if the
  * data is damaged.
  */
-export async function changedPlan(options: PlanOptions): Promise<ClusterPlan | undefined> {
+export async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefined> {
   const { data, cluster } = options;
-  const folders = await foldersOf(data, cluster);
+  const folders = await findServerFolders(data, cluster);
   let latest: Configuration | undefined;
   for (const { folder, membersChanged } of folders.values()) {
     if (membersChanged !== true) continue;
@@ -30,10 +30,12 @@ export async function changedPlan(options: PlanOptions): Promise<ClusterPlan | u
     if (configuration.index > (latest?.index ?? 0)) latest = configuration;
   }
   if (latest === undefined) return undefined;
-  const members = new Map([...latest.outgoing, ...latest.members].map((one) => [one.id, one]));
+  const members = new Map(
+    [...latest.outgoing, ...latest.members].map((member) => [member.id, member]),
+  );
   const planned = [...members.values()].flatMap((member) => {
     const { folder } = folders.get(member.id) ?? {};
-    return folder === undefined ? [] : (plannedAs(member, folder) ?? []);
+    return folder === undefined ? [] : (toPlannedServer(member, folder) ?? []);
   });
   const absent = [...members.values()].filter(({ id }) => !folders.has(id));
   return {
@@ -46,10 +48,10 @@ export async function changedPlan(options: PlanOptions): Promise<ClusterPlan | u
 }
 
 /** Returns the data folders of a cluster's servers, by server id. */
-async function foldersOf(data: string, cluster: string) {
-  const found = await readdir(data, { withFileTypes: true }).catch(() => []);
+async function findServerFolders(data: string, cluster: string) {
+  const entries = await readdir(data, { withFileTypes: true }).catch(() => []);
   const folders = new Map<string, { folder: string; membersChanged?: boolean }>();
-  for (const entry of found.filter((one) => one.isDirectory())) {
+  for (const entry of entries.filter((entry) => entry.isDirectory())) {
     const folder = join(data, entry.name);
     const content = await folderContent(folder);
     if (content.type === 'empty' || content.cluster !== cluster) continue;
@@ -59,8 +61,8 @@ async function foldersOf(data: string, cluster: string) {
 }
 
 /** Returns undefined for a server on another machine. */
-function plannedAs({ id, address }: Member, folder: string): PlannedServer | undefined {
-  const place = parseAddress(address);
-  if (place === undefined || !isLoopback(place)) return undefined;
-  return { id, folder, raftPort: place.port, redisPort: place.port - raftPortOffset };
+function toPlannedServer({ id, address }: Member, folder: string): PlannedServer | undefined {
+  const parsed = parseAddress(address);
+  if (parsed === undefined || !isLoopback(parsed)) return undefined;
+  return { id, folder, raftPort: parsed.port, redisPort: parsed.port - raftPortOffset };
 }

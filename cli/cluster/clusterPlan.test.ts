@@ -22,10 +22,10 @@ describe('the cluster of start', () => {
 
   it('continues without a server that lost its data, and explains how to replace it', () => {
     expect(replacementLines(plan)).toEqual([]);
-    const rest = planWithout(plan, plan.servers.slice(1, 2));
-    expect(rest.servers.map(({ id }) => id)).toEqual(['s1', 's3']);
-    expect(raftAddresses(rest)).toEqual(raftAddresses(plan));
-    expect(replacementLines({ ...rest, retired: ['s4'] })).toEqual([
+    const reducedPlan = planWithout(plan, plan.servers.slice(1, 2));
+    expect(reducedPlan.servers.map(({ id }) => id)).toEqual(['s1', 's3']);
+    expect(raftAddresses(reducedPlan)).toEqual(raftAddresses(plan));
+    expect(replacementLines({ ...reducedPlan, retired: ['s4'] })).toEqual([
       's2 has no data in data, and is not started. If it is lost, replace it:',
       '  raftchart serve --join 127.0.0.1:7101 --id s5 --data data/s5 --listen 127.0.0.1:7104 ' +
         '--redis 127.0.0.1:7004',

@@ -40,13 +40,13 @@ export interface PlanOptions {
 export const loopback = '127.0.0.1';
 
 /** Plans servers s1, s2... on consecutive ports. */
-export function clusterPlan({ cluster, data, port, servers }: PlanOptions): ClusterPlan {
+export function clusterPlan({ cluster, data: dataArgs, port, servers }: PlanOptions): ClusterPlan {
   const planned = Array.from({ length: servers }, (_, i): PlannedServer => {
     const id = `s${i + 1}`;
     const redisPort = port + i;
-    return { id, redisPort, raftPort: redisPort + raftPortOffset, folder: join(data, id) };
+    return { id, redisPort, raftPort: redisPort + raftPortOffset, folder: join(dataArgs, id) };
   });
-  return { cluster, folder: data, servers: planned };
+  return { cluster, folder: dataArgs, servers: planned };
 }
 
 /** Returns the Raft address of every member, by server id. */
@@ -67,20 +67,25 @@ export function planWithout(plan: ClusterPlan, lost: readonly PlannedServer[]): 
 /** Returns the commands that replace each absent server with a new one. */
 export function replacementLines(plan: ClusterPlan): readonly string[] {
   const { cluster, folder, servers, absent = {}, retired = [] } = plan;
-  const used = [...servers.map(({ id }) => id), ...Object.keys(absent), ...retired];
-  const last = Math.max(...used.map((id) => Number(/^s(\d{1,6})$/u.exec(id)?.[1] ?? 0)));
+  const usedIds = [...servers.map(({ id }) => id), ...Object.keys(absent), ...retired];
+  const highestNumber = Math.max(
+    ...usedIds.map((id) => Number(/^s(\d{1,6})$/u.exec(id)?.[1] ?? 0)),
+  );
   const raftPorts = Object.values(raftAddresses(plan)).map((text) => parseAddress(text)!.port);
   const port = Math.max(...raftPorts) - raftPortOffset + 1;
-  const [known] = servers;
+  const [contact] = servers;
   return Object.keys(absent).flatMap((id, i) => {
-    const next = `s${last + 1 + i}`;
-    const at = `${loopback}:${port + i + raftPortOffset}`;
-    const data = `--data ${join(folder, next)}${cluster === 'main' ? '' : ` --cluster ${cluster}`}`;
-    const ports = `--listen ${at} --redis ${loopback}:${port + i}`;
+    const newId = `s${highestNumber + 1 + i}`;
+    const raftAddress = `${loopback}:${port + i + raftPortOffset}`;
+    const dataArgs =
+      `--data ` + `${join(folder, newId)}${cluster === 'main' ? '' : ` --cluster ${cluster}`}`;
+    const addressArgs = `--listen ${raftAddress} --redis ${loopback}:${port + i}`;
     return [
       `${id} has no data in ${folder}, and is not started. If it is lost, replace it:`,
-      `  raftchart serve --join ${loopback}:${known!.raftPort} --id ${next} ${data} ${ports}`,
-      `  raftchart member replace ${id} ${next}=${at} --connect ${loopback}:${known!.redisPort}`,
+      `  raftchart serve --join ${loopback}:${contact!.raftPort} ` +
+        `--id ${newId} ${dataArgs} ${addressArgs}`,
+      `  raftchart member replace ${id} ${newId}=${raftAddress} ` +
+        `--connect ${loopback}:${contact!.redisPort}`,
     ];
   });
 }

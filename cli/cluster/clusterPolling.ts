@@ -4,7 +4,7 @@
  */
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { waitFor } from '../polling.js';
-import { reportOf } from './serverAnswer.js';
+import { fetchReport } from './serverAnswer.js';
 
 /** The part of a server's status that etcd can report too. */
 export type ServerStatus = Pick<
@@ -19,7 +19,9 @@ const statusTimeoutMs = 5_000;
 
 /** Fetches the status of the server with this Redis port; undefined if it does not respond. */
 export function fetchStatus(port: number): Promise<ServerStatus | undefined> {
-  return reportOf({ host: '127.0.0.1', port }, undefined, statusTimeoutMs).catch(() => undefined);
+  return fetchReport({ host: '127.0.0.1', port }, undefined, statusTimeoutMs).catch(
+    () => undefined,
+  );
 }
 
 /** Each wait resolves with the leader's status. It rejects on timeout, or if a fetch throws. */

@@ -24,7 +24,7 @@ function status(role: Status['role'], term: number): Status {
   };
 }
 
-function row(i: number, changes: Partial<ServerRow>): ServerRow {
+function row(i: number, overrides: Partial<ServerRow>): ServerRow {
   const address = `127.0.0.1:700${i}`;
   return {
     id: `s${i}`,
@@ -33,7 +33,7 @@ function row(i: number, changes: Partial<ServerRow>): ServerRow {
     folder: `data/s${i}`,
     state: 'up',
     status: undefined,
-    ...changes,
+    ...overrides,
   };
 }
 
@@ -55,13 +55,13 @@ describe('the table of a cluster', () => {
 
   it('shows which groups each server leads, if there are several', () => {
     const groups = { main: status('leader', 2), 'main/2': status('follower', 3) };
-    const both = { main: status('follower', 2), 'main/2': status('leader', 3) };
-    const several = [
+    const secondGroups = { main: status('follower', 2), 'main/2': status('leader', 3) };
+    const shardedRows = [
       row(1, { status: groups.main, groups }),
-      row(2, { status: both.main, groups: both }),
+      row(2, { status: secondGroups.main, groups: secondGroups }),
       row(3, { state: 'down', groups }),
     ];
-    expect(clusterTable(several, 100, false)).toEqual([
+    expect(clusterTable(shardedRows, 100, false)).toEqual([
       'SERVER  PROCESS  REDIS CLIENTS   STATE  LEADS   APPLIED  FOLDER',
       's1      4000001  127.0.0.1:7001  up     main    2469134  data/s1',
       's2      4000002  127.0.0.1:7002  up     main/2  2469134  data/s2',

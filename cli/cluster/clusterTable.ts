@@ -1,7 +1,7 @@
 /** Formats the servers of `start` as a table of addresses, roles and progress. */
 import type { Status } from '../../actors/observing/status.js';
 import { type Column, textTable } from '../terminal/textTable.js';
-import type { Statuses } from './report.js';
+import type { GroupStatuses } from './report.js';
 import type { ServerState } from './serverProcess.js';
 
 export interface ServerRow {
@@ -13,16 +13,32 @@ export interface ServerRow {
   readonly state: ServerState;
   readonly status: Status | undefined;
   /** The server's status in each group that it hosts. */
-  readonly groups?: Statuses;
+  readonly groups?: GroupStatuses;
 }
 
-const left = (title: string): Column => ({ title, align: 'left' });
-const right = (title: string): Column => ({ title, align: 'right' });
+const leftColumn = (title: string): Column => ({ title, align: 'left' });
+const rightColumn = (title: string): Column => ({ title, align: 'right' });
 
-const [whose, folder] = [[left('SERVER'), right('PROCESS'), left('REDIS CLIENTS')], left('FOLDER')];
-const columns = [...whose, left('ROLE'), right('TERM'), right('COMMIT'), right('APPLIED'), folder];
+const [identityColumns, folderColumn] = [
+  [leftColumn('SERVER'), rightColumn('PROCESS'), leftColumn('REDIS CLIENTS')],
+  leftColumn('FOLDER'),
+];
+const columns = [
+  ...identityColumns,
+  leftColumn('ROLE'),
+  rightColumn('TERM'),
+  rightColumn('COMMIT'),
+  rightColumn('APPLIED'),
+  folderColumn,
+];
 /** The columns if processes host several groups. */
-const groupColumns = [...whose, left('STATE'), left('LEADS'), right('APPLIED'), folder];
+const groupColumns = [
+  ...identityColumns,
+  leftColumn('STATE'),
+  leftColumn('LEADS'),
+  rightColumn('APPLIED'),
+  folderColumn,
+];
 
 /** Returns a header and a line per server, truncated to `width`. */
 export function clusterTable(
@@ -36,7 +52,7 @@ export function clusterTable(
     rows.map(isSharded ? groupCellsOf : cellsOf),
   ).map((line) => line.slice(0, width));
   if (!hasColor) return lines;
-  return lines.map((line, i) => (i === 0 ? styled('2', line) : inColor(line, rows[i - 1]!)));
+  return lines.map((line, i) => (i === 0 ? styled('2', line) : colorByRole(line, rows[i - 1]!)));
 }
 
 /** Returns the Raft role of a running server, or else the state of its process. */
@@ -47,24 +63,24 @@ export function roleText({ state, status }: ServerRow): string {
 
 function cellsOf(row: ServerRow): string[] {
   const { id, address, folder, state, status } = row;
-  const isGone = ['down', 'stopped', 'removed'].includes(state);
+  const hasExited = ['down', 'stopped', 'removed'].includes(state);
   const figures = [status?.term, status?.commitIndex, status?.lastApplied];
-  const shown = [row.pid, ...figures].map((figure) => (isGone ? '-' : String(figure ?? '-')));
-  return [id, shown[0]!, address, roleText(row), ...shown.slice(1), folder];
+  const cells = [row.pid, ...figures].map((figure) => (hasExited ? '-' : String(figure ?? '-')));
+  return [id, cells[0]!, address, roleText(row), ...cells.slice(1), folder];
 }
 
 /** Sums the applied entries of all groups, which is enough to show activity. */
 function groupCellsOf({ id, pid, address, folder, state, groups = {} }: ServerRow): string[] {
   const statuses = Object.entries(groups);
   const isUp = state === 'up';
-  const led = statuses.flatMap(([group, { role }]) => (role === 'leader' ? group : []));
+  const ledGroups = statuses.flatMap(([group, { role }]) => (role === 'leader' ? group : []));
   const applied = statuses.reduce((sum, [, { lastApplied }]) => sum + lastApplied, 0);
-  const shown = isUp ? [led.join(', ') || '-', String(applied)] : ['-', '-'];
-  const process = ['down', 'stopped', 'removed'].includes(state) ? '-' : String(pid ?? '-');
-  return [id, process, address, state, ...shown, folder];
+  const cells = isUp ? [ledGroups.join(', ') || '-', String(applied)] : ['-', '-'];
+  const pidCell = ['down', 'stopped', 'removed'].includes(state) ? '-' : String(pid ?? '-');
+  return [id, pidCell, address, state, ...cells, folder];
 }
 
-function inColor(line: string, row: ServerRow): string {
+function colorByRole(line: string, row: ServerRow): string {
   switch (roleText(row)) {
     case 'leader':
       return styled('1;32', line);

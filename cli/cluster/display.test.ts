@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Status } from '../../actors/observing/status.js';
 import type { Output } from '../terminal/linesInPlace.js';
 import type { ServerRow } from './clusterTable.js';
-import { displayOn } from './display.js';
+import { createDisplay } from './display.js';
 
 /** A fake terminal that supports moving the cursor up and clearing the rest of the screen. */
 class Screen implements Output {
@@ -46,12 +46,12 @@ describe('the output of start on a terminal', () => {
 
   it('is one table that is redrawn in place, below the permanent lines', () => {
     const screen = new Screen();
-    const display = displayOn(screen);
-    display.say('welcome');
-    display.show(rows(1, 2));
+    const display = createDisplay(screen);
+    display.printLine('welcome');
+    display.update(rows(1, 2));
     vi.advanceTimersByTime(1_000);
-    display.say('s3 is down');
-    display.show(rows(2, 3));
+    display.printLine('s3 is down');
+    display.update(rows(2, 3));
     vi.advanceTimersByTime(1_000);
     const text = screen.lines.map((line) => line.replaceAll(/ +/gu, ' '));
     expect(text).toEqual([
@@ -68,24 +68,24 @@ describe('the output of start on a terminal', () => {
 
   it('is redrawn at most a few times per second, and only on change', () => {
     const screen = new Screen();
-    const display = displayOn(screen);
+    const display = createDisplay(screen);
     for (let ms = 0; ms < 1_000; ms++) {
-      display.show(rows(1, ms));
+      display.update(rows(1, ms));
       vi.advanceTimersByTime(1);
     }
     expect(screen.writes).toBeLessThanOrEqual(5);
-    display.show(rows(1, 1_000));
+    display.update(rows(1, 1_000));
     vi.advanceTimersByTime(1_000);
     const { writes } = screen;
-    display.show(rows(1, 1_000));
+    display.update(rows(1, 1_000));
     vi.advanceTimersByTime(1_000);
     expect(screen.writes).toBe(writes);
   });
 
   it('shows the latest state when closed, and leaves no timer', () => {
     const screen = new Screen();
-    const display = displayOn(screen);
-    display.show(rows(1, 2));
+    const display = createDisplay(screen);
+    display.update(rows(1, 2));
     display.close();
     expect(screen.lines.join('\n')).toContain('leader');
     expect(vi.getTimerCount()).toBe(0);
@@ -95,13 +95,13 @@ describe('the output of start on a terminal', () => {
 describe('the output of start without a terminal', () => {
   it('is a line when all servers are up with a leader, and a line for each new leader', () => {
     const lines: string[] = [];
-    const display = displayOn({ write: (text) => lines.push(text) });
-    display.show(rows(0, 0, 'starting'));
-    display.show(rows(0, 1));
-    display.show(rows(1, 2));
-    display.show(rows(1, 2));
-    display.show(rows(0, 2));
-    display.show(rows(3, 4));
+    const display = createDisplay({ write: (text) => lines.push(text) });
+    display.update(rows(0, 0, 'starting'));
+    display.update(rows(0, 1));
+    display.update(rows(1, 2));
+    display.update(rows(1, 2));
+    display.update(rows(0, 2));
+    display.update(rows(3, 4));
     expect(lines).toEqual([
       'all servers are up: s1 is process 1, s2 is process 2, s3 is process 3; s1 leads in term 2\n',
       's3 leads in term 4\n',
@@ -110,17 +110,17 @@ describe('the output of start without a terminal', () => {
 
   it('names the leader of each group if there are several', () => {
     const lines: string[] = [];
-    const display = displayOn({ write: (text) => lines.push(text) });
-    const both = (one: number, other: number): ServerRow[] => {
-      const second = rows(other, 5);
-      return rows(one, 2).map((row, i) => {
+    const display = createDisplay({ write: (text) => lines.push(text) });
+    const rowsWithLeaders = (firstLeader: number, secondLeader: number): ServerRow[] => {
+      const second = rows(secondLeader, 5);
+      return rows(firstLeader, 2).map((row, i) => {
         const groups = { main: row.status!, 'main/2': second[i]!.status! };
         return { ...row, groups };
       });
     };
-    display.show(both(1, 0));
-    display.show(both(1, 2));
-    display.show(both(1, 3));
+    display.update(rowsWithLeaders(1, 0));
+    display.update(rowsWithLeaders(1, 2));
+    display.update(rowsWithLeaders(1, 3));
     expect(lines).toEqual([
       'all servers are up: s1 is process 1, s2 is process 2, s3 is process 3; ' +
         's1 leads main in term 2, s2 leads main/2 in term 5\n',
@@ -130,8 +130,8 @@ describe('the output of start without a terminal', () => {
 
   it('prefers the leader with the highest term to a deposed one', () => {
     const lines: string[] = [];
-    const display = displayOn({ write: (text) => lines.push(text) });
-    display.show([...rows(1, 2), ...rows(3, 3)]);
+    const display = createDisplay({ write: (text) => lines.push(text) });
+    display.update([...rows(1, 2), ...rows(3, 3)]);
     expect(lines[0]).toContain('s3 leads in term 3');
   });
 });

@@ -6,46 +6,46 @@ import { clusterTable, roleText, type ServerRow } from './clusterTable.js';
 
 export interface Display {
   /** Updates the displayed state of the servers. */
-  show(rows: readonly ServerRow[]): void;
+  update(rows: readonly ServerRow[]): void;
   /** Prints a permanent line. */
-  say(line: string): void;
+  printLine(line: string): void;
   /** Draws the final state and stops updating. */
   close(): void;
 }
 
 /** Returns the display that suits the output stream. */
-export function displayOn(output: Output): Display {
+export function createDisplay(output: Output): Display {
   return output.isTTY === true ? new LiveTable(output) : new ChangeLines(output);
 }
 
 class LiveTable implements Display {
-  readonly #redrawn: Redrawn;
+  readonly #lines: Redrawn;
   #rows: readonly ServerRow[] = [];
 
   constructor(output: Output) {
     const hasColor = output.hasColors?.() ?? false;
-    this.#redrawn = new Redrawn(output, (width) =>
+    this.#lines = new Redrawn(output, (width) =>
       this.#rows.length === 0 ? [] : ['', ...clusterTable(this.#rows, width, hasColor)],
     );
   }
 
-  show(rows: readonly ServerRow[]): void {
+  update(rows: readonly ServerRow[]): void {
     this.#rows = rows;
-    this.#redrawn.changed();
+    this.#lines.changed();
   }
 
-  say(line: string): void {
-    this.#redrawn.say(line);
+  printLine(line: string): void {
+    this.#lines.say(line);
   }
 
   close(): void {
-    this.#redrawn.close();
+    this.#lines.close();
   }
 }
 
 class ChangeLines implements Display {
   readonly #output: Output;
-  #isUp = false;
+  #hasAnnouncedStart = false;
   /** The last line printed about each group's leader. */
   readonly #leaders = new Map<string, string>();
 
@@ -53,19 +53,27 @@ class ChangeLines implements Display {
     this.#output = output;
   }
 
-  show(rows: readonly ServerRow[]): void {
-    const leaders = leadersOf(rows);
-    if (!this.#isUp && (leaders === undefined || rows.some(({ state }) => state !== 'up'))) return;
-    const news = [...(leaders ?? [])].filter(([group, text]) => this.#leaders.get(group) !== text);
-    if (news.length === 0) return;
-    const leads = news.map(([, text]) => text).join(', ');
+  update(rows: readonly ServerRow[]): void {
+    const leaders = describeLeaders(rows);
+    if (
+      !this.#hasAnnouncedStart &&
+      (leaders === undefined || rows.some(({ state }) => state !== 'up'))
+    )
+      return;
+    const changes = [...(leaders ?? [])].filter(
+      ([group, text]) => this.#leaders.get(group) !== text,
+    );
+    if (changes.length === 0) return;
+    const leaderText = changes.map(([, text]) => text).join(', ');
     const processes = rows.map(({ id, pid }) => `${id} is process ${pid}`).join(', ');
-    this.say(this.#isUp ? leads : `all servers are up: ${processes}; ${leads}`);
-    this.#isUp = true;
-    for (const [group, text] of news) this.#leaders.set(group, text);
+    this.printLine(
+      this.#hasAnnouncedStart ? leaderText : `all servers are up: ${processes}; ${leaderText}`,
+    );
+    this.#hasAnnouncedStart = true;
+    for (const [group, text] of changes) this.#leaders.set(group, text);
   }
 
-  say(line: string): void {
+  printLine(line: string): void {
     this.#output.write(`${line}\n`);
   }
 
@@ -73,21 +81,21 @@ class ChangeLines implements Display {
 }
 
 /** Returns the leader with the highest term. A deposed leader may still claim the role. */
-export function leaderOf(rows: readonly ServerRow[]): ServerRow | undefined {
+export function leaderRow(rows: readonly ServerRow[]): ServerRow | undefined {
   const leaders = rows.filter((row) => roleText(row) === 'leader');
   return leaders.sort((a, b) => b.status!.term - a.status!.term)[0];
 }
 
 /** Describes the leader of each group. Returns undefined while any group has none. */
-function leadersOf(rows: readonly ServerRow[]): ReadonlyMap<string, string> | undefined {
+function describeLeaders(rows: readonly ServerRow[]): ReadonlyMap<string, string> | undefined {
   const names = [...new Set(rows.flatMap(({ groups = {} }) => Object.keys(groups)))];
   const leaders = new Map<string, string>();
   for (const group of names.length > 1 ? names : ['']) {
-    const inGroup = rows.map((row) => ({ ...row, status: row.groups?.[group] ?? row.status }));
-    const leader = leaderOf(group === '' ? rows : inGroup);
+    const groupRows = rows.map((row) => ({ ...row, status: row.groups?.[group] ?? row.status }));
+    const leader = leaderRow(group === '' ? rows : groupRows);
     if (leader === undefined) return undefined;
-    const what = group === '' ? '' : ` ${group}`;
-    leaders.set(group, `${leader.id} leads${what} in term ${leader.status!.term}`);
+    const groupSuffix = group === '' ? '' : ` ${group}`;
+    leaders.set(group, `${leader.id} leads${groupSuffix} in term ${leader.status!.term}`);
   }
   return leaders;
 }

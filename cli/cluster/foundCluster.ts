@@ -21,31 +21,34 @@ export async function folderContent(folder: string): Promise<FolderContent> {
 }
 
 /** Returns an error message if the folder belongs to another server or cluster. */
-export function foreignFolder(
+export function validateFolderOwner(
   folder: string,
   content: FolderContent & { type: 'founded' },
-  wanted: { readonly cluster: string; readonly id: string },
+  expected: { readonly cluster: string; readonly id: string },
 ): string | undefined {
-  if (content.cluster === wanted.cluster && content.id === wanted.id) return undefined;
-  const held = `server ${content.id} of cluster ${content.cluster}`;
-  const asked = `server ${wanted.id} of cluster ${wanted.cluster}`;
-  return `${folder} belongs to ${held}, not to ${asked}; choose another folder with --data`;
+  if (content.cluster === expected.cluster && content.id === expected.id) return undefined;
+  const actualOwner = `server ${content.id} of cluster ${content.cluster}`;
+  const expectedOwner = `server ${expected.id} of cluster ${expected.cluster}`;
+  return (
+    `${folder} belongs to ${actualOwner}, ` +
+    `not to ${expectedOwner}; choose another folder with --data`
+  );
 }
 
 /**
  * Returns whether it bootstrapped a new cluster, and which servers have lost their data. Rejects
  * with a {@link Refusal}, changing nothing, if the servers with data are not a majority.
  */
-export async function foundCluster(
+export async function bootstrapCluster(
   plan: ClusterPlan,
 ): Promise<{ readonly isNew: boolean; readonly lost: readonly PlannedServer[] }> {
   const empty = await emptyServers(plan);
-  await assertNoOthers(plan);
+  await assertNoExtraServers(plan);
   if (empty.length === plan.servers.length) {
-    await foundAll(plan);
+    await bootstrapServers(plan);
     return { isNew: true, lost: [] };
   }
-  if (2 * empty.length >= plan.servers.length) throw new Refusal(wiped(plan, empty));
+  if (2 * empty.length >= plan.servers.length) throw new Refusal(majorityLostMessage(plan, empty));
   return { isNew: false, lost: empty };
 }
 
@@ -58,59 +61,65 @@ export async function emptyServers(plan: ClusterPlan): Promise<readonly PlannedS
   for (const server of plan.servers) {
     const content = await folderContent(server.folder);
     if (content.type === 'empty') empty.push(server);
-    else assertOwn(plan, server, content);
+    else assertFolderOwner(plan, server, content);
   }
   return empty;
 }
 
-function assertOwn(
+function assertFolderOwner(
   { cluster }: ClusterPlan,
   { id, folder }: PlannedServer,
   content: FolderContent & { type: 'founded' },
 ): void {
-  const foreign = foreignFolder(folder, content, { cluster, id });
-  if (foreign !== undefined) throw new Refusal(foreign);
+  const ownerError = validateFolderOwner(folder, content, { cluster, id });
+  if (ownerError !== undefined) throw new Refusal(ownerError);
 }
 
 /**
  * Rejects if the folder has more servers than planned. Starting three of five would tolerate no
  * failure.
  */
-async function assertNoOthers({ folder, servers }: ClusterPlan): Promise<void> {
-  const next = `s${servers.length + 1}`;
-  const content = await folderContent(join(folder, next));
+async function assertNoExtraServers({ folder, servers }: ClusterPlan): Promise<void> {
+  const nextId = `s${servers.length + 1}`;
+  const content = await folderContent(join(folder, nextId));
   if (content.type === 'empty') return;
   const remedy = 'start as many servers as the cluster has, with --servers';
-  throw new Refusal(`${folder} also has a server ${next}; ${remedy}`);
+  throw new Refusal(`${folder} also has a server ${nextId}; ${remedy}`);
 }
 
-function wiped({ folder, servers }: ClusterPlan, empty: readonly PlannedServer[]): string {
+function majorityLostMessage(
+  { folder, servers }: ClusterPlan,
+  empty: readonly PlannedServer[],
+): string {
   const folders = empty.map((server) => server.folder).join(' and ');
-  const are = empty.length === 1 ? 'is' : 'are';
-  const left = servers.find((server) => !empty.includes(server))!;
+  const verb = empty.length === 1 ? 'is' : 'are';
+  const survivor = servers.find((server) => !empty.includes(server))!;
   return (
-    `${folders} ${are} empty, and the other servers are not a majority: restore a backup ` +
+    `${folders} ${verb} empty, and the other servers are not a majority: restore a backup ` +
     'made since they last stopped; or inspect the remaining data with "raftchart recover ' +
-    `--data ${left.folder}"; or, if the data does not matter, remove ${folder} and start ` +
+    `--data ${survivor.folder}"; or, if the data does not matter, remove ${folder} and start ` +
     'again'
   );
 }
 
 /** Bootstraps all of `newServers`, or none. Rejects with a {@link Refusal}. */
-export async function foundAll(plan: ClusterPlan, newcomers = plan.servers): Promise<void> {
+export async function bootstrapServers(
+  plan: ClusterPlan,
+  newServers = plan.servers,
+): Promise<void> {
   const { cluster } = plan;
   const servers = raftAddresses(plan);
-  const founded: PlannedServer[] = [];
+  const bootstrapped: PlannedServer[] = [];
   try {
-    for (const server of newcomers) {
+    for (const server of newServers) {
       const { id, folder } = server;
       await promisify(foundKvServer)({ id, cluster, servers, folder });
-      founded.push(server);
+      bootstrapped.push(server);
     }
   } catch (error) {
     // Rolling back is safe, since no server has run. A folder without its identity file counts as
     // empty, so the next start bootstraps all.
-    for (const { folder } of founded) await unlink(join(folder, identityName));
+    for (const { folder } of bootstrapped) await unlink(join(folder, identityName));
     refuse(error);
   }
 }

@@ -5,7 +5,7 @@ import { groupName, groupNumber } from '../../services/kv/hosting/groupName.js';
 import { foundKvServer, groupFolder } from '../../services/kv/nodeKvFolder.js';
 import { Refusal, refuse } from '../refusal.js';
 import { folderContent } from './foundCluster.js';
-import { assertApart, groupAddresses } from './groups/groupPorts.js';
+import { assertNoPortCollisions, groupAddresses } from './groups/groupPorts.js';
 
 export interface InitOptions {
   readonly id: ServerId;
@@ -19,9 +19,9 @@ export interface InitOptions {
 
 /** Prints what it bootstrapped. Rejects with a {@link Refusal}. */
 export async function init(options: InitOptions): Promise<void> {
-  const founded = await found(options);
+  const newGroups = await found(options);
   const { id, data } = options;
-  console.log(`bootstrapped server ${id} of cluster ${founded.join(', ')} in ${data}`);
+  console.log(`bootstrapped server ${id} of cluster ${newGroups.join(', ')} in ${data}`);
 }
 
 /**
@@ -33,25 +33,28 @@ export async function found(options: InitOptions): Promise<readonly string[]> {
   if (groups > 1 && groupNumber(cluster) > 1) {
     throw new Refusal(`--groups is for the first group of a cluster, and not for ${cluster}`);
   }
-  assertApart(servers, groups);
-  const founded: string[] = [];
+  assertNoPortCollisions(servers, groups);
+  const newGroups: string[] = [];
   for (let number = 1; number <= groups; number++) {
     const folder = groupFolder(data, number);
     const content = await folderContent(folder);
     const name = groupName(cluster, number);
     if (content.type === 'founded' && (content.id !== id || content.cluster !== name)) {
-      throw new Refusal(`${heldIn(folder, content)}; choose another with --data`);
+      throw new Refusal(`${alreadyHoldsText(folder, content)}; choose another with --data`);
     }
     if (content.type === 'founded') continue;
-    const founding = { id, cluster: name, servers: groupAddresses(servers, number), folder };
-    await promisify(foundKvServer)(founding).catch(refuse);
-    founded.push(name);
+    const serverOptions = { id, cluster: name, servers: groupAddresses(servers, number), folder };
+    await promisify(foundKvServer)(serverOptions).catch(refuse);
+    newGroups.push(name);
   }
-  if (founded.length > 0) return founded;
-  const held = heldIn(data, { cluster, id });
-  throw new Refusal(`${held}; start it with "serve", without --bootstrap`);
+  if (newGroups.length > 0) return newGroups;
+  const ownerText = alreadyHoldsText(data, { cluster, id });
+  throw new Refusal(`${ownerText}; start it with "serve", without --bootstrap`);
 }
 
-function heldIn(folder: string, { id, cluster }: { id: ServerId; cluster: string }): string {
+function alreadyHoldsText(
+  folder: string,
+  { id, cluster }: { id: ServerId; cluster: string },
+): string {
   return `${folder} holds server ${id} of cluster ${cluster} already`;
 }

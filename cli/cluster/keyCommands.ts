@@ -3,7 +3,7 @@ import process from 'node:process';
 import { type Address, parseAddress } from '../../actors/transport/address.js';
 import { addressText } from '../optionValues.js';
 import { Refusal } from '../refusal.js';
-import { askRedis, assertNoError } from './askRedis.js';
+import { assertNoError, sendRedisCommands } from './askRedis.js';
 import type { RedisReply } from './redisReplies.js';
 
 export interface KeyOptions {
@@ -13,7 +13,7 @@ export interface KeyOptions {
 
 /** Prints the raw value and a newline. Rejects with a {@link Refusal} if the key does not exist. */
 export async function getKey(key: string, { connect, password }: KeyOptions): Promise<void> {
-  const reply = await askForKey(connect, ['GET', key], password);
+  const reply = await sendKeyCommand(connect, ['GET', key], password);
   if (reply.type !== 'bytes') throw new Refusal(`there is no key ${JSON.stringify(key)}`);
   process.stdout.write(reply.bytes);
   process.stdout.write('\n');
@@ -25,20 +25,22 @@ export async function setKey(
   value: string,
   { connect, password }: KeyOptions,
 ): Promise<void> {
-  const reply = await askForKey(connect, ['SET', key, value], password);
+  const reply = await sendKeyCommand(connect, ['SET', key, value], password);
   if (reply.type !== 'text') throw new Refusal(`${addressText(connect)} sent an unexpected reply`);
   console.log(reply.text);
 }
 
 /** Follows the MOVED redirects that a server with `--redis-cluster` may send. */
-async function askForKey(
+async function sendKeyCommand(
   address: Address,
   command: readonly string[],
   password: string | undefined,
 ): Promise<RedisReply> {
-  const [reply] = await askRedis(address, [command], password);
-  const [, other] = /^MOVED \d+ (\S+)$/u.exec(reply!.type === 'error' ? reply!.text : '') ?? [];
-  if (other !== undefined) return askForKey(parseAddress(other)!, command, password);
+  const [reply] = await sendRedisCommands(address, [command], password);
+  const [, redirectAddress] =
+    /^MOVED \d+ (\S+)$/u.exec(reply!.type === 'error' ? reply!.text : '') ?? [];
+  if (redirectAddress !== undefined)
+    return sendKeyCommand(parseAddress(redirectAddress)!, command, password);
   assertNoError(address, reply!);
   return reply!;
 }

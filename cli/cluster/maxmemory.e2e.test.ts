@@ -1,22 +1,22 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { Workplace } from '../commandRun.fixture.js';
-import { ServedCluster } from './serveRun.fixture.js';
+import { ServeCluster } from './serveRun.fixture.js';
 
-let place: Workplace;
-let cluster: ServedCluster;
+let workspace: Workplace;
+let cluster: ServeCluster;
 
 beforeEach(() => {
-  place = new Workplace();
+  workspace = new Workplace();
 });
 
 afterEach(async () => {
   cluster.closeClients();
-  await place.remove();
+  await workspace.remove();
 });
 
 it('one full server makes the cluster reject writes until keys are deleted', async () => {
-  cluster = await ServedCluster.of(place, 2);
+  cluster = await ServeCluster.create(workspace, 2);
   const [large, small] = cluster.servers;
   cluster.serve(large!, '--maxmemory=0');
   cluster.serve(small!, '--maxmemory=1mb');
@@ -25,8 +25,8 @@ it('one full server makes the cluster reject writes until keys are deleted', asy
   const value = 'x'.repeat(100_000);
   let count = 0;
   await eventually(async () => {
-    const refusal = await client.set(`key:${count++}`, value).catch(String);
-    expect(refusal).toMatch(/OOM command not allowed when used memory > 'maxmemory'\.$/u);
+    const reply = await client.set(`key:${count++}`, value).catch(String);
+    expect(reply).toMatch(/OOM command not allowed when used memory > 'maxmemory'\.$/u);
   });
   expect(count).toBeGreaterThan(10);
   expect(await client.get('key:0')).toBe(value);

@@ -3,34 +3,34 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { type CommandRun, mainPath, Workplace } from '../commandRun.fixture.js';
-import { asked } from './printed.fixture.js';
-import { ServedCluster, type ServedServer } from './serveRun.fixture.js';
+import { runInProcess } from './printed.fixture.js';
+import { ServeCluster, type ServeClusterMember } from './serveRun.fixture.js';
 
 // The tests share one cluster and run in order, because processes are slow to start.
-let place: Workplace;
-let cluster: ServedCluster;
+let workspace: Workplace;
+let cluster: ServeCluster;
 
 beforeAll(async () => {
-  place = new Workplace();
-  cluster = await ServedCluster.of(place, 3);
+  workspace = new Workplace();
+  cluster = await ServeCluster.create(workspace, 3);
   for (const server of cluster.servers) cluster.serve(server);
   await cluster.leader();
 });
 
 afterAll(async () => {
   cluster.closeClients();
-  await place.remove();
+  await workspace.remove();
 });
 
-async function outcome(run: CommandRun) {
+async function resultOf(run: CommandRun) {
   const exitCode = await run.ended;
   return { exitCode, stdout: run.stdout, stderr: run.stderr };
 }
 
-const ask = (...words: string[]) => asked(...words, '--connect', cluster.connect);
+const runOnCluster = (...args: string[]) => runInProcess(...args, '--connect', cluster.connect);
 
 async function statusDocument() {
-  const { exitCode, stdout } = await ask('status', '--json');
+  const { exitCode, stdout } = await runOnCluster('status', '--json');
   return { exitCode, document: JSON.parse(stdout) };
 }
 
@@ -38,7 +38,7 @@ describe('operating a cluster', () => {
   it('shows how far each follower is behind', async () => {
     const follower = /^127\.0\.0\.1:\d+ +s\d +follower .* +\d+ +\d+ +ok +\d+ +0%$/gmu;
     await eventually(async () => {
-      const { exitCode, stdout } = await ask('status');
+      const { exitCode, stdout } = await runOnCluster('status');
       expect(exitCode).toBe(0);
       expect(stdout).toMatch(/LAG +LAG MS/u);
       expect(stdout.match(follower)).toHaveLength(2);
@@ -49,8 +49,8 @@ describe('operating a cluster', () => {
     // A transfer that exceeds an election timeout is aborted, so it is retried.
     await eventually(async () => {
       const leader = await cluster.leader();
-      const other = cluster.servers.find((server) => server !== leader) as ServedServer;
-      const { exitCode, stdout } = await ask('transfer', '--to', other.id);
+      const other = cluster.servers.find((server) => server !== leader) as ServeClusterMember;
+      const { exitCode, stdout } = await runOnCluster('transfer', '--to', other.id);
       expect(stdout).toMatch(
         new RegExp(
           `^${other.id} leads in term \\d+, after \\d+ ms; previous leader: ${leader.id}\n$`,
@@ -58,18 +58,20 @@ describe('operating a cluster', () => {
         ),
       );
       expect(exitCode).toBe(0);
-      const again = await ask('transfer', '--to', other.id);
-      expect(again).toMatchObject({ exitCode: 0 });
-      expect(again.stdout).toContain(`${other.id} leads already`);
+      const repeated = await runOnCluster('transfer', '--to', other.id);
+      expect(repeated).toMatchObject({ exitCode: 0 });
+      expect(repeated.stdout).toContain(`${other.id} leads already`);
     });
   });
 
   it('rejects MapReduce commands in one line', async () => {
     const { raftPort } = cluster.servers[0]!;
-    const run = ['run', '--app=wordCount', `--out=${path.join(place.folder, 'none')}`];
-    const words = [['status'], ['worker'], [...run, path.join(place.folder, 's1', 'identity')]];
+    const run = ['run', '--app=wordCount', `--out=${path.join(workspace.folder, 'none')}`];
+    const args = [['status'], ['worker'], [...run, path.join(workspace.folder, 's1', 'identity')]];
     const address = `--cluster=127.0.0.1:${raftPort}`;
-    const runs = words.map((some) => outcome(place.run('mapreduce', ...some, address)));
+    const runs = args.map((subcommand) =>
+      resultOf(workspace.run('mapreduce', ...subcommand, address)),
+    );
     for (const { exitCode, stderr } of await Promise.all(runs)) {
       expect(stderr).toMatch(/^raftchart: [^\n]* has no jobs: name one of "mapreduce serve"\n$/u);
       expect(exitCode).toBe(1);
@@ -77,44 +79,44 @@ describe('operating a cluster', () => {
   });
 
   it('rejects a transfer to an unknown server in one line', async () => {
-    const { exitCode, stderr } = await ask('transfer', '--to', 's9');
+    const { exitCode, stderr } = await runOnCluster('transfer', '--to', 's9');
     expect(exitCode).toBe(1);
     expect(stderr).toMatch(/^raftchart: [^\n]*server s9 is no other voter[^\n]*\n$/u);
   });
 
   it('makes every server take a snapshot', async () => {
     await eventually(() => cluster.client(cluster.servers[0]!).set('key', 'value'));
-    const { exitCode, stdout } = await ask('snapshot');
+    const { exitCode, stdout } = await runOnCluster('snapshot');
     expect(exitCode).toBe(0);
     expect(stdout.match(/^s\d: a snapshot up to index \d+ is in place/gmu)).toHaveLength(3);
     for (const { id } of cluster.servers) {
-      const names = readdirSync(path.join(place.folder, id));
+      const names = readdirSync(path.join(workspace.folder, id));
       expect(names.filter((name) => name.endsWith('.snap'))).toHaveLength(1);
     }
   });
 
   it('has monitoring metrics in INFO', async () => {
-    const wanted = ['snapshot_index', 'base_index', 'sessions', 'disk', 'transfer_to'];
+    const expectedFields = ['snapshot_index', 'base_index', 'sessions', 'disk', 'transfer_to'];
     const follower =
       /^follower_s\d:state=replicating,match=\d+,lag_entries=\d+,lag_bytes=\d+,lag_ms=\d+/gmu;
     await eventually(async () => {
       const text = await cluster.client(await cluster.leader()).info('raftchart');
       const names = [...text.matchAll(/^(\w+):/gmu)].map(([, name]) => name);
-      expect(names).toEqual(expect.arrayContaining(wanted));
+      expect(names).toEqual(expect.arrayContaining(expectedFields));
       expect(text.match(follower)).toHaveLength(2);
     });
   });
 
   it('stops watching silently when its output is closed', async () => {
-    const watching = `"${process.execPath}" "${mainPath}" status --watch --connect`;
-    const run = place.runLine(`${watching} ${cluster.connect} | head -n 2`, {});
+    const watchCommand = `"${process.execPath}" "${mainPath}" status --watch --connect`;
+    const run = workspace.runLine(`${watchCommand} ${cluster.connect} | head -n 2`, {});
     expect(await run.ended).toBe(0);
     expect(run.stdout.split('\n')).toHaveLength(3);
     expect(run.stderr).toBe('');
   });
 
   it('watches until it is interrupted, and exits with 0', async () => {
-    const run = place.run('status', '--watch', '--connect', cluster.connect);
+    const run = workspace.run('status', '--watch', '--connect', cluster.connect);
     await eventually(() => {
       expect(run.stdout.match(/ leader /gu)?.length).toBeGreaterThan(1);
     });
@@ -125,7 +127,7 @@ describe('operating a cluster', () => {
   });
 
   it('prints the status as JSON, including a server that does not respond', async () => {
-    const [first] = cluster.servers as [ServedServer];
+    const [first] = cluster.servers as [ServeClusterMember];
     first.run!.signal('SIGTERM');
     expect(await first.run!.ended).toBe(0);
     await eventually(async () => {
@@ -145,9 +147,9 @@ describe('operating a cluster', () => {
 });
 
 describe('raftchart init', () => {
-  const folder = () => path.join(place.folder, 'new');
-  const init = (...words: string[]) =>
-    asked('init', '--id=s1', '--servers=s1=127.0.0.1:1', `--data=${folder()}`, ...words);
+  const folder = () => path.join(workspace.folder, 'new');
+  const init = (...args: string[]) =>
+    runInProcess('init', '--id=s1', '--servers=s1=127.0.0.1:1', `--data=${folder()}`, ...args);
 
   it('bootstraps a folder once, and starts nothing', async () => {
     expect(await init('--cluster=north')).toEqual({
@@ -155,8 +157,10 @@ describe('raftchart init', () => {
       stdout: `bootstrapped server s1 of cluster north in ${folder()}\n`,
       stderr: '',
     });
-    const again = await init('--cluster=north');
-    expect(again.exitCode).toBe(1);
-    expect(again.stderr).toMatch(/^raftchart: \S+new holds server s1 of cluster north[^\n]+\n$/u);
+    const repeated = await init('--cluster=north');
+    expect(repeated.exitCode).toBe(1);
+    expect(repeated.stderr).toMatch(
+      /^raftchart: \S+new holds server s1 of cluster north[^\n]+\n$/u,
+    );
   });
 });

@@ -9,18 +9,18 @@ import { init } from './init.js';
 import { getKey, setKey } from './keyCommands.js';
 import { changeMembers, listMembers } from './members/member.js';
 import { changeShards, showShards } from './shards/shards.js';
-import { snapshot } from './snapshot.js';
-import { status } from './status.js';
-import { transfer } from './transfer.js';
+import { takeSnapshots } from './snapshot.js';
+import { showStatus } from './status.js';
+import { transferLeadership } from './transfer.js';
 
 /** The exit code and output that a process with the same arguments would have. */
-export interface Outcome {
+export interface CommandResult {
   readonly exitCode: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-const operating = {
+const inProcessActions = {
   changeMembers,
   changeShards,
   get: getKey,
@@ -28,34 +28,36 @@ const operating = {
   listMembers,
   set: setKey,
   showShards,
-  snapshot,
-  status,
-  transfer,
+  snapshot: takeSnapshots,
+  status: showStatus,
+  transfer: transferLeadership,
 };
 
 /**
  * Runs `init` or a command that talks to running servers. Calls must not overlap, since they share
  * one console.
  */
-export async function asked(...words: readonly string[]): Promise<Outcome> {
-  const raftchart = program('', operating as Partial<Actions> as Actions);
-  const { lines, refusal } = await heard(() => raftchart.parseAsync(words, { from: 'user' }));
+export async function runInProcess(...args: readonly string[]): Promise<CommandResult> {
+  const raftchart = program('', inProcessActions as Partial<Actions> as Actions);
+  const { lines, refusal } = await captureOutput(() =>
+    raftchart.parseAsync(args, { from: 'user' }),
+  );
   const stdout = lines.join('');
   if (refusal === undefined) return { exitCode: 0, stdout, stderr: '' };
   return { exitCode: refusal.exitCode, stdout, stderr: `raftchart: ${refusal.message}\n` };
 }
 
 /** Returns the output of `run`, with the message of a `Refusal` as the last line. */
-export async function printed(run: () => Promise<void>): Promise<string> {
-  const { lines, refusal } = await heard(run);
+export async function outputOf(run: () => Promise<void>): Promise<string> {
+  const { lines, refusal } = await captureOutput(run);
   return `${lines.join('')}${refusal?.message ?? ''}`.trimEnd();
 }
 
-async function heard(run: () => Promise<unknown>) {
+async function captureOutput(run: () => Promise<unknown>) {
   const lines: string[] = [];
   const log = vi.spyOn(console, 'log').mockImplementation((line) => void lines.push(`${line}\n`));
-  const write = vi.spyOn(process.stdout, 'write').mockImplementation((some) => {
-    lines.push(Buffer.from(some as Uint8Array).toString());
+  const write = vi.spyOn(process.stdout, 'write').mockImplementation((chunk) => {
+    lines.push(Buffer.from(chunk as Uint8Array).toString());
     return true;
   });
   try {

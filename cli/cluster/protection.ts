@@ -36,7 +36,7 @@ export function addServerProtection(serve: Command): Command {
       '--client-token-file <file>',
       'file with the secret for native clients without a certificate',
     );
-  return addPlainText(serve);
+  return addPlainTextOption(serve);
 }
 
 /** Adds the security options of a native client. */
@@ -49,10 +49,10 @@ export function addClientProtection(command: Command): Command {
       '--client-token-file <file>',
       'file with the secret for native clients without a certificate',
     );
-  return addPlainText(command);
+  return addPlainTextOption(command);
 }
 
-function addPlainText(command: Command): Command {
+function addPlainTextOption(command: Command): Command {
   const text = 'allow other machines without TLS: any host that reaches the port has full control';
   return command.option('--plain-text-beyond-loopback', text);
 }
@@ -60,9 +60,10 @@ function addPlainText(command: Command): Command {
 /** Fails with a usage error if a server has some but not all of the required TLS options. */
 export function assertWholeTls(options: ProtectionOptions, command: Command): void {
   const { tlsCa, tlsCert, tlsKey, tlsClientCa } = options;
-  const isAny = [tlsCa, tlsCert, tlsKey, tlsClientCa].some((file) => file !== undefined);
-  const isWhole = [tlsCa, tlsCert, tlsKey].every((file) => file !== undefined);
-  if (isAny && !isWhole) command.error('error: TLS needs --tls-ca, --tls-cert and --tls-key');
+  const hasAnyOption = [tlsCa, tlsCert, tlsKey, tlsClientCa].some((file) => file !== undefined);
+  const hasRequiredOptions = [tlsCa, tlsCert, tlsKey].every((file) => file !== undefined);
+  if (hasAnyOption && !hasRequiredOptions)
+    command.error('error: TLS needs --tls-ca, --tls-cert and --tls-key');
 }
 
 /**
@@ -71,9 +72,9 @@ export function assertWholeTls(options: ProtectionOptions, command: Command): vo
  */
 export function assertClientTls(options: ProtectionOptions, command: Command): void {
   const { tlsCa, tlsCert, tlsKey } = options;
-  const isHalf = (tlsCert === undefined) !== (tlsKey === undefined);
-  const isLost = tlsCa === undefined && tlsCert !== undefined;
-  if (!isHalf && !isLost) return;
+  const isKeyPairIncomplete = (tlsCert === undefined) !== (tlsKey === undefined);
+  const isCaMissing = tlsCa === undefined && tlsCert !== undefined;
+  if (!isKeyPairIncomplete && !isCaMissing) return;
   command.error('error: TLS needs --tls-ca, and --tls-cert and --tls-key together or a token');
 }
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { RedisReplies } from './redisReplies.js';
+import { ReplyParser } from './redisReplies.js';
 
 const bytesOf = (text: string) => new TextEncoder().encode(text);
 
@@ -19,14 +19,14 @@ describe('replies of a Redis server', () => {
     const cuts = fc.array(fc.nat(text.length), { maxLength: 8 });
     fc.assert(
       fc.property(cuts, (positions) => {
-        const reader = new RedisReplies();
+        const reader = new ReplyParser();
         const ends = [...positions, text.length].sort((a, b) => a - b);
         let from = 0;
         for (const end of ends) {
           expect(reader.push(bytesOf(text.slice(from, end)))).toBeUndefined();
           from = end;
         }
-        expect(reader.all).toEqual(replies);
+        expect(reader.replies).toEqual(replies);
       }),
       { seed: 1, numRuns: 100 },
     );
@@ -34,8 +34,8 @@ describe('replies of a Redis server', () => {
 
   it.each(['HTTP/1.1 400 Bad Request\r\n', '*1\r\n+a\r\n', '$1x\r\n', '$9999999999\r\n', '\r\n'])(
     'do not include %j',
-    (other) => {
-      expect(new RedisReplies().push(bytesOf(other))).toContain('Redis');
+    (invalid) => {
+      expect(new ReplyParser().push(bytesOf(invalid))).toContain('Redis');
     },
   );
 });

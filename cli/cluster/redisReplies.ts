@@ -13,23 +13,23 @@ const replyBytesMax = 64 * 1024 * 1024;
 const lineFeed = 10;
 
 /** Parses replies from a stream of chunks. */
-export class RedisReplies {
-  readonly all: RedisReply[] = [];
-  #kept = new Uint8Array(0);
+export class ReplyParser {
+  readonly replies: RedisReply[] = [];
+  #partialReply = new Uint8Array(0);
 
   /** Parses a chunk. Returns an error message if the data is invalid. */
   push(chunk: Uint8Array): string | undefined {
-    const bytes = joined(this.#kept, chunk);
-    let at = 0;
+    const bytes = concatBytes(this.#partialReply, chunk);
+    let offset = 0;
     for (;;) {
-      const reply = replyAt(bytes, at);
+      const reply = parseReply(bytes, offset);
       if (typeof reply === 'string') return reply;
       if (reply === undefined) break;
-      this.all.push(reply.reply);
-      at = reply.end;
+      this.replies.push(reply.reply);
+      offset = reply.end;
     }
-    this.#kept = bytes.slice(at);
-    return this.#kept.length > replyBytesMax ? 'its reply is too long' : undefined;
+    this.#partialReply = bytes.slice(offset);
+    return this.#partialReply.length > replyBytesMax ? 'its reply is too long' : undefined;
   }
 }
 
@@ -37,7 +37,7 @@ export class RedisReplies {
  * Parses the reply at `start`. Returns undefined if it is incomplete, or an error message if it is
  * invalid.
  */
-function replyAt(
+function parseReply(
   bytes: Uint8Array,
   start: number,
 ): { readonly reply: RedisReply; readonly end: number } | string | undefined {
@@ -55,9 +55,9 @@ function replyAt(
   return { reply: { type: 'bytes', bytes: bytes.slice(lineEnd, end) }, end: end + 2 };
 }
 
-function joined(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(first.length + second.length);
-  whole.set(first);
-  whole.set(second, first.length);
-  return whole;
+function concatBytes(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
+  const result = new Uint8Array(first.length + second.length);
+  result.set(first);
+  result.set(second, first.length);
+  return result;
 }

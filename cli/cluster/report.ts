@@ -3,20 +3,20 @@ import type { Status } from '../../actors/observing/status.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 
 /** A process's status in each group that it hosts, by group name. */
-export type Statuses = Readonly<Record<string, Status>>;
+export type GroupStatuses = Readonly<Record<string, Status>>;
 
 /** From a server to `start`. */
-export type Report =
+export type ServerMessage =
   /** The server accepts Redis clients. */
   | { readonly type: 'listening' }
   /** The server was removed from its cluster, and exits permanently. */
   | { readonly type: 'removed' }
   /** The status has changed. `status` is that of the first group. */
-  | { readonly type: 'status'; readonly status: Status; readonly groups: Statuses }
+  | { readonly type: 'status'; readonly status: Status; readonly groups: GroupStatuses }
   | { readonly type: 'notice'; readonly notice: Notice };
 
 /** From `start` to a server. */
-export interface Order {
+export interface SupervisorCommand {
   readonly type: 'stop';
 }
 

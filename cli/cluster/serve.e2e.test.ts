@@ -4,42 +4,42 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type CommandRun, Workplace } from '../commandRun.fixture.js';
 import { freePorts } from '../freePorts.js';
-import { asked } from './printed.fixture.js';
+import { runInProcess } from './printed.fixture.js';
 
-let place: Workplace;
+let workspace: Workplace;
 let ports: { redis: number; raft: number };
 
 beforeEach(async () => {
-  place = new Workplace();
+  workspace = new Workplace();
   const [redis = 0, raft = 0] = await freePorts(2);
   ports = { redis, raft };
 });
 
-afterEach(() => place.remove());
+afterEach(() => workspace.remove());
 
 /** Starts a single-server cluster, which elects itself. */
-function serve(...words: string[]): CommandRun {
-  return place.run(
+function serve(...args: string[]): CommandRun {
+  return workspace.run(
     'serve',
     '--id=s1',
     `--servers=s1=127.0.0.1:${ports.raft}`,
     '--data=folder',
     `--redis=127.0.0.1:${ports.redis}`,
-    ...words,
+    ...args,
   );
 }
 
-const here = () => ['--connect', `127.0.0.1:${ports.redis}`];
+const connectArgs = () => ['--connect', `127.0.0.1:${ports.redis}`];
 
-async function outcome(run: CommandRun) {
+async function resultOf(run: CommandRun) {
   const exitCode = await run.ended;
   return { exitCode, stdout: run.stdout, stderr: run.stderr };
 }
 
-const ask = (...words: string[]) => asked(...words, ...here());
+const runOnServer = (...args: string[]) => runInProcess(...args, ...connectArgs());
 
-async function refused(run: CommandRun): Promise<string> {
-  const { exitCode, stderr } = await outcome(run);
+async function expectError(run: CommandRun): Promise<string> {
+  const { exitCode, stderr } = await resultOf(run);
   expect(exitCode).toBe(1);
   expect(stderr).toMatch(/^raftchart: [^\n]+\n$/u);
   return stderr;
@@ -49,13 +49,17 @@ describe('raftchart serve', () => {
   it('bootstraps on request, serves get, set and status, and stops on a signal', async () => {
     const first = serve('--bootstrap');
     await first.printed(/leader in term/u);
-    expect(await ask('set', 'key', 'vålue')).toEqual({ exitCode: 0, stdout: 'OK\n', stderr: '' });
-    const got = await outcome(place.run('get', 'key', ...here()));
-    expect(got).toEqual({ exitCode: 0, stdout: 'vålue\n', stderr: '' });
-    const missing = await outcome(place.run('get', 'other', ...here()));
+    expect(await runOnServer('set', 'key', 'vålue')).toEqual({
+      exitCode: 0,
+      stdout: 'OK\n',
+      stderr: '',
+    });
+    const getResult = await resultOf(workspace.run('get', 'key', ...connectArgs()));
+    expect(getResult).toEqual({ exitCode: 0, stdout: 'vålue\n', stderr: '' });
+    const missing = await resultOf(workspace.run('get', 'other', ...connectArgs()));
     expect(missing).toMatchObject({ exitCode: 1, stdout: '' });
     expect(missing.stderr).toBe('raftchart: there is no key "other"\n');
-    const status = await ask('status');
+    const status = await runOnServer('status');
     expect(status.exitCode).toBe(0);
     expect(status.stdout).toMatch(/s1 +leader +\d+ +s1 +\d+ +\d+ +- +- +- +ok +1 +0%\n/u);
     first.signal('SIGINT');
@@ -63,14 +67,14 @@ describe('raftchart serve', () => {
 
     const second = serve();
     await second.printed(/leader in term/u);
-    expect((await ask('get', 'key')).stdout).toBe('vålue\n');
+    expect((await runOnServer('get', 'key')).stdout).toBe('vålue\n');
   });
 
   it('rejects a folder that was never bootstrapped, and leaves it alone', async () => {
-    const line = await refused(serve());
+    const line = await expectError(serve());
     expect(line).toContain('server s1 was never bootstrapped in folder');
     expect(line).toContain('--bootstrap');
-    expect(existsSync(path.join(place.folder, 'folder'))).toBe(false);
+    expect(existsSync(path.join(workspace.folder, 'folder'))).toBe(false);
   });
 
   it('rejects the folder of another server or cluster, and a second bootstrap', async () => {
@@ -79,34 +83,36 @@ describe('raftchart serve', () => {
     run.signal('SIGINT');
     await run.ended;
     const other = serve('--id=s2', `--servers=s2=127.0.0.1:${ports.raft}`);
-    expect(await refused(other)).toContain('folder belongs to server s1 of cluster main');
-    expect(await refused(serve('--cluster=c'))).toContain('not to server s1 of cluster c');
+    expect(await expectError(other)).toContain('folder belongs to server s1 of cluster main');
+    expect(await expectError(serve('--cluster=c'))).toContain('not to server s1 of cluster c');
     for (const flag of ['--bootstrap', '--found']) {
-      expect(await refused(serve(flag))).toContain('without --bootstrap');
+      expect(await expectError(serve(flag))).toContain('without --bootstrap');
     }
   });
 
-  it.each(['redis', 'raft'] as const)('fails if a port is taken (%s)', async (which) => {
-    const taken = createServer();
-    await new Promise<void>((resolve) => taken.listen(ports[which], '127.0.0.1', resolve));
+  it.each(['redis', 'raft'] as const)('fails if a port is taken (%s)', async (portName) => {
+    const blocker = createServer();
+    await new Promise<void>((resolve) => blocker.listen(ports[portName], '127.0.0.1', resolve));
     try {
-      expect(await refused(serve('--bootstrap'))).toMatch(new RegExp(`\\b${ports[which]}\\b`, 'u'));
+      expect(await expectError(serve('--bootstrap'))).toMatch(
+        new RegExp(`\\b${ports[portName]}\\b`, 'u'),
+      );
     } finally {
-      taken.close();
+      blocker.close();
     }
   });
 
   it('fails if the data path is a file', async () => {
-    writeFileSync(path.join(place.folder, 'folder'), 'a file');
-    expect(await refused(serve('--bootstrap'))).toContain('choose another folder with --data');
+    writeFileSync(path.join(workspace.folder, 'folder'), 'a file');
+    expect(await expectError(serve('--bootstrap'))).toContain('choose another folder with --data');
   });
 
   it.runIf(process.platform === 'linux')('fails if the folder is not writable', async () => {
-    const locked = path.join(place.folder, 'locked');
+    const locked = path.join(workspace.folder, 'locked');
     mkdirSync(locked, { mode: 0o555 });
     // Even root cannot create folders in /sys.
     const folder = process.getuid?.() === 0 ? '/sys/raftchart' : path.join(locked, 'folder');
-    const line = await refused(serve('--bootstrap', `--data=${folder}`));
+    const line = await expectError(serve('--bootstrap', `--data=${folder}`));
     expect(line).toContain(`${folder}: permission denied; choose another folder with --data`);
   });
 
@@ -114,12 +120,15 @@ describe('raftchart serve', () => {
     await serve('--bootstrap').printed(/leader in term/u);
     const [redis, raft] = await freePorts(2);
     const second = serve(`--servers=s1=127.0.0.1:${raft}`, `--redis=127.0.0.1:${redis}`);
-    expect(await refused(second)).toContain('a server is running on folder already');
+    expect(await expectError(second)).toContain('a server is running on folder already');
   });
 
   it('completes an interrupted bootstrap', async () => {
-    mkdirSync(path.join(place.folder, 'folder'));
-    writeFileSync(path.join(place.folder, 'folder', 'wal-0000000001.log'), new Uint8Array(4096));
+    mkdirSync(path.join(workspace.folder, 'folder'));
+    writeFileSync(
+      path.join(workspace.folder, 'folder', 'wal-0000000001.log'),
+      new Uint8Array(4096),
+    );
     await serve('--bootstrap').printed(/leader in term/u);
   });
 });
@@ -127,8 +136,8 @@ describe('raftchart serve', () => {
 describe('raftchart get, set and status', () => {
   it('report an unreachable server in one line', async () => {
     const address = `127.0.0.1:${ports.redis}`;
-    for (const words of [['get', 'key'], ['set', 'key', 'value'], ['status']]) {
-      const { exitCode, stderr } = await ask(...words);
+    for (const args of [['get', 'key'], ['set', 'key', 'value'], ['status']]) {
+      const { exitCode, stderr } = await runOnServer(...args);
       expect(exitCode).toBe(1);
       expect(stderr).toContain(`no server at ${address}`);
       expect(stderr).toContain('raftchart start');
@@ -136,33 +145,33 @@ describe('raftchart get, set and status', () => {
   });
 
   it('warn that a set may have taken effect if the reply is lost', async () => {
-    const deaf = createServer((socket) => socket.once('data', () => socket.destroy()));
-    await new Promise<void>((resolve) => deaf.listen(ports.redis, '127.0.0.1', resolve));
+    const disconnecting = createServer((socket) => socket.once('data', () => socket.destroy()));
+    await new Promise<void>((resolve) => disconnecting.listen(ports.redis, '127.0.0.1', resolve));
     try {
-      const { exitCode, stderr } = await ask('set', 'key', 'value');
+      const { exitCode, stderr } = await runOnServer('set', 'key', 'value');
       expect(exitCode).toBe(1);
       expect(stderr).toContain('may have been set anyway');
     } finally {
-      deaf.close();
+      disconnecting.close();
     }
   });
 
   it('print the error replies of the server', async () => {
     await serve('--bootstrap', '--password=secret').printed(/leader in term/u);
-    const { exitCode, stderr } = await ask('get', 'key');
+    const { exitCode, stderr } = await runOnServer('get', 'key');
     expect(exitCode).toBe(1);
     expect(stderr).toContain('NOAUTH');
-    expect((await ask('set', 'key', 'value', '--password=secret')).stdout).toBe('OK\n');
-    expect((await ask('get', 'key', '--password=wrong')).stderr).toContain('WRONGPASS');
+    expect((await runOnServer('set', 'key', 'value', '--password=secret')).stdout).toBe('OK\n');
+    expect((await runOnServer('get', 'key', '--password=wrong')).stderr).toContain('WRONGPASS');
   });
 });
 
 describe('bad usage', () => {
   it('exits with 2, and suggests the intended option', async () => {
-    const { exitCode, stdout, stderr } = await outcome(place.run('start', '--dta', 'x'));
+    const { exitCode, stdout, stderr } = await resultOf(workspace.run('start', '--dta', 'x'));
     expect({ exitCode, stdout }).toEqual({ exitCode: 2, stdout: '' });
     expect(stderr).toContain('Did you mean --data?');
-    expect(await place.run().ended).toBe(2);
-    expect(await place.run('--help').ended).toBe(0);
+    expect(await workspace.run().ended).toBe(2);
+    expect(await workspace.run('--help').ended).toBe(0);
   });
 });

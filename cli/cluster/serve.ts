@@ -14,13 +14,13 @@ import { assertFounded } from './assertFounded.js';
 import { folderContent } from './foundCluster.js';
 import { hostedGroups } from './groups/hostedGroups.js';
 import { found, type InitOptions } from './init.js';
-import { join } from './members/join.js';
+import { prepareJoin } from './members/join.js';
 import { type ProtectionOptions, tlsPathsOf, tokenIn } from './protection.js';
 import { statusIntervalMs } from './report.js';
-import { parentProcess, type StopMode, type Supervisor, terminal } from './supervisor.js';
+import { ipcSupervisor, type StopMode, type Supervisor, terminalSupervisor } from './supervisor.js';
 
 /** Shutdown time allowed beyond `drainMs`, for a leadership transfer and a final sync. */
-const stopMs = 5_000;
+const shutdownGraceMs = 5_000;
 
 export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOptions {
   /** As for `init`. Default: the addresses stored in the folder. */
@@ -56,42 +56,42 @@ export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOp
 export async function serve(options: ServeOptions): Promise<void> {
   const { id, cluster, redis } = options;
   const name = `server ${id} of cluster ${cluster} (Redis clients on ${addressText(redis)})`;
-  const supervisor = options.supervised === true ? parentProcess() : terminal(name, id);
+  const supervisor = options.supervised === true ? ipcSupervisor() : terminalSupervisor(name, id);
   try {
-    const make = serverMaker(options);
+    const createServer = serverFactory(options);
     const { password, redisWithoutPassword: noPasswordBeyondLoopback } = options;
-    const flaw = openDoor({ redisHost: redis.host, password, noPasswordBeyondLoopback });
-    if (flaw !== undefined) refuse(new Error(flaw));
-    await prepare(options);
-    await run(make(await hostedGroups(options)), supervisor, options);
+    const authError = openDoor({ redisHost: redis.host, password, noPasswordBeyondLoopback });
+    if (authError !== undefined) refuse(new Error(authError));
+    await prepareFolder(options);
+    await runUntilStopped(createServer(await hostedGroups(options)), supervisor, options);
   } finally {
     supervisor.close();
   }
 }
 
 /** Bootstraps the folder, prepares it for joining, or checks that it belongs to this server. */
-async function prepare(options: ServeOptions): Promise<void> {
+async function prepareFolder(options: ServeOptions): Promise<void> {
   const { servers = {}, join: addresses } = options;
   if (options.bootstrap === true) return void (await found({ ...options, servers }));
   const isNew = addresses !== undefined && (await folderContent(options.data)).type === 'empty';
   if (!isNew) return assertFounded(options);
-  await join({ ...options, join: addresses, address: addressOf(options)! });
+  await prepareJoin({ ...options, join: addresses, address: advertisedAddress(options)! });
 }
 
 /** Returns the address that a joining server advertises. */
-function addressOf({ address, listen }: ServeOptions): string | undefined {
-  const own = address ?? listen;
-  return own === undefined ? undefined : addressText(own);
+function advertisedAddress({ address, listen }: ServeOptions): string | undefined {
+  const advertised = address ?? listen;
+  return advertised === undefined ? undefined : addressText(advertised);
 }
 
 /**
  * Reads the TLS and token files now, so that errors surface early. Returns a factory that takes the
  * hosted groups.
  */
-function serverMaker(options: ServeOptions): (groups: readonly KvGroupOptions[]) => KvServer {
+function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[]) => KvServer {
   const { id, cluster, servers = {}, listen, data, redis, password, drainMs } = options;
   const tls = tlsPathsOf(options);
-  const own = {
+  const serverOptions = {
     id,
     cluster,
     servers,
@@ -109,7 +109,7 @@ function serverMaker(options: ServeOptions): (groups: readonly KvGroupOptions[])
     drainMs,
     settings: settingsOf(options.electionTimeoutMs),
   };
-  return (groups) => kvServer({ ...own, groups });
+  return (groups) => kvServer({ ...serverOptions, groups });
 }
 
 /**
@@ -118,31 +118,35 @@ function serverMaker(options: ServeOptions): (groups: readonly KvGroupOptions[])
  */
 function settingsOf(electionTimeoutMs: number | undefined): Partial<Settings> | undefined {
   if (electionTimeoutMs === undefined) return undefined;
-  const part = (of: number) => Math.round(electionTimeoutMs * of);
+  const scaled = (factor: number) => Math.round(electionTimeoutMs * factor);
   return {
     electionTimeoutMinMs: electionTimeoutMs,
     electionTimeoutMaxMs: 2 * electionTimeoutMs,
-    heartbeatMs: part(1 / 4),
-    retryMinMs: part(1 / 10),
-    retryMaxMs: part(6 / 10),
+    heartbeatMs: scaled(1 / 4),
+    retryMinMs: scaled(1 / 10),
+    retryMaxMs: scaled(6 / 10),
   };
 }
 
-async function run(server: KvServer, supervisor: Supervisor, options: ServeOptions): Promise<void> {
+async function runUntilStopped(
+  server: KvServer,
+  supervisor: Supervisor,
+  options: ServeOptions,
+): Promise<void> {
   let isStopping = false;
   let failure: Error | undefined;
   const stopped = new Promise<void>((resolve) => {
     const stop = (mode: StopMode): void => {
       // A repeated signal must not interrupt a handover in progress.
       if (isStopping && mode === 'handOver') return;
-      if (!isStopping) endAfter(options.drainMs + stopMs, supervisor);
+      if (!isStopping) forceExitAfter(options.drainMs + shutdownGraceMs, supervisor);
       isStopping = true;
       const isLeader = Object.values(server.statuses()).some(({ role }) => role === 'leader');
       // A failed transfer is reported as a notice, and the server stops anyway.
       if (mode === 'handOver' && isLeader) server.transfer(undefined, () => server.stop(resolve));
       else server.stop(resolve);
     };
-    supervisor.whenToStop(stop);
+    supervisor.onStopRequest(stop);
     server.onFailure((error) => {
       failure = error;
       stop('now');
@@ -156,19 +160,22 @@ async function run(server: KvServer, supervisor: Supervisor, options: ServeOptio
   const start = promisify((done: (error: Error | undefined) => void) => server.start(done));
   // A stop during startup makes `start` fail, which is not an error.
   await start().catch((error) => isStopping || refuse(error));
-  const unwatch = watch(server, supervisor);
-  for (const line of waitingLines(server.status(), options)) console.log(line);
+  const stopReporting = reportStatusChanges(server, supervisor);
+  for (const line of joinInstructions(server.status(), options)) console.log(line);
   await stopped;
-  unwatch();
+  stopReporting();
   if (failure !== undefined) refuse(failure);
 }
 
 /** Returns instructions for adding a joining server, or nothing if it is already a member. */
-function waitingLines({ id, members }: Status, { join: [known] = [], ...own }: ServeOptions) {
-  const address = addressOf(own);
-  if (members.length > 0 || known === undefined || address === undefined) return [];
+function joinInstructions(
+  { id, members }: Status,
+  { join: [contact] = [], ...rest }: ServeOptions,
+) {
+  const address = advertisedAddress(rest);
+  if (members.length > 0 || contact === undefined || address === undefined) return [];
   // Assumes the port layout of `start` and the manual.
-  const redis = addressText({ ...known, port: Math.max(1, known.port - raftPortOffset) });
+  const redis = addressText({ ...contact, port: Math.max(1, contact.port - raftPortOffset) });
   return [
     'Waiting to be added to the cluster. Run this, with the Redis address of any member:',
     `  raftchart member add ${id}=${address} --connect ${redis}`,
@@ -176,26 +183,27 @@ function waitingLines({ id, members }: Status, { join: [known] = [], ...own }: S
 }
 
 /** Forces an exit if a hung disk blocks shutdown. Committed data is safe on the other servers. */
-function endAfter(ms: number, supervisor: Supervisor): void {
-  const end = (): never => {
-    const line = `did not stop within ${ms} ms because its disk hangs: exiting immediately`;
+function forceExitAfter(timeoutMs: number, supervisor: Supervisor): void {
+  const exit = (): never => {
+    const line = `did not stop within ${timeoutMs} ms because its disk hangs: exiting immediately`;
     supervisor.report({ type: 'notice', notice: { about: 'stopping', line } });
     process.exit(1);
   };
-  setTimeout(end, ms).unref();
+  setTimeout(exit, timeoutMs).unref();
 }
 
 /**
  * Reports changes of role, term or leader immediately, and of indexes periodically. Returns a
  * function that stops the timer.
  */
-function watch(server: KvServer, supervisor: Supervisor): () => void {
-  let last = '';
+function reportStatusChanges(server: KvServer, supervisor: Supervisor): () => void {
+  let lastReported = '';
   const reportStatus = (): void => {
     const groups = server.statuses();
     const text = JSON.stringify(groups);
-    if (text !== last) supervisor.report({ type: 'status', status: server.status(), groups });
-    last = text;
+    if (text !== lastReported)
+      supervisor.report({ type: 'status', status: server.status(), groups });
+    lastReported = text;
   };
   supervisor.report({ type: 'listening' });
   reportStatus();

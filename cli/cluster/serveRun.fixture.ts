@@ -6,7 +6,7 @@ import { freePorts } from '../freePorts.js';
 import { ClusterPoller, fetchStatus } from './clusterPolling.js';
 
 /** `run` is undefined until the server is started. */
-export interface ServedServer {
+export interface ServeClusterMember {
   readonly id: string;
   readonly redisPort: number;
   readonly raftPort: number;
@@ -16,19 +16,19 @@ export interface ServedServer {
 /** The minimum election timeout. It is long enough that a busy machine causes no elections. */
 const electionTimeoutMs = 1_500;
 
-export class ServedCluster {
-  readonly servers: readonly ServedServer[];
-  readonly #place: Workplace;
+export class ServeCluster {
+  readonly servers: readonly ServeClusterMember[];
+  readonly #workspace: Workplace;
   readonly #clients: Redis[] = [];
 
-  private constructor(place: Workplace, servers: readonly ServedServer[]) {
-    this.#place = place;
+  private constructor(workspace: Workplace, servers: readonly ServeClusterMember[]) {
+    this.#workspace = workspace;
     this.servers = servers;
   }
 
-  static async of(place: Workplace, count: number): Promise<ServedCluster> {
+  static async create(workspace: Workplace, count: number): Promise<ServeCluster> {
     const ports = await freePorts(2 * count);
-    const servers = Array.from({ length: count }, (_, i): ServedServer => {
+    const servers = Array.from({ length: count }, (_, i): ServeClusterMember => {
       return {
         id: `s${i + 1}`,
         redisPort: ports[2 * i]!,
@@ -36,7 +36,7 @@ export class ServedCluster {
         run: undefined,
       };
     });
-    return new ServedCluster(place, servers);
+    return new ServeCluster(workspace, servers);
   }
 
   get addresses(): string {
@@ -49,23 +49,34 @@ export class ServedCluster {
   }
 
   /** Bootstraps and starts a server. */
-  serve(server: ServedServer, ...words: readonly string[]): CommandRun {
+  serve(server: ServeClusterMember, ...extraArgs: readonly string[]): CommandRun {
     const { id, redisPort } = server;
-    const own = [`--id=${id}`, `--data=${id}`, `--redis=127.0.0.1:${redisPort}`, '--bootstrap'];
-    const calm = `--election-timeout-ms=${electionTimeoutMs}`;
-    server.run = this.#place.run('serve', `--servers=${this.addresses}`, ...own, calm, ...words);
+    const serverArgs = [
+      `--id=${id}`,
+      `--data=${id}`,
+      `--redis=127.0.0.1:${redisPort}`,
+      '--bootstrap',
+    ];
+    const timeoutArg = `--election-timeout-ms=${electionTimeoutMs}`;
+    server.run = this.#workspace.run(
+      'serve',
+      `--servers=${this.addresses}`,
+      ...serverArgs,
+      timeoutArg,
+      ...extraArgs,
+    );
     return server.run;
   }
 
   /** Waits until a majority follows one leader, and returns it. */
-  async leader(): Promise<ServedServer> {
+  async leader(): Promise<ServeClusterMember> {
     const statuses = () => Promise.all(this.servers.map(({ redisPort }) => fetchStatus(redisPort)));
     const { id } = await new ClusterPoller(statuses, patienceMs).leader();
     return this.servers.find((server) => server.id === id)!;
   }
 
   /** Returns a client that neither resends nor reconnects. */
-  client({ redisPort }: ServedServer): Redis {
+  client({ redisPort }: ServeClusterMember): Redis {
     const options = { retryStrategy: null, autoResendUnfulfilledCommands: false };
     const client = new Redis(redisPort, { ...options, maxRetriesPerRequest: 0 });
     client.on('error', () => {});

@@ -3,7 +3,7 @@ import type { Address } from '../../actors/transport/address.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { addressText } from '../optionValues.js';
 import { Refusal } from '../refusal.js';
-import { answerMsMax, askRedis, assertNoError } from './askRedis.js';
+import { assertNoError, defaultReplyTimeoutMs, sendRedisCommands } from './askRedis.js';
 
 /** The options of commands that query several servers. */
 export interface ServersOptions {
@@ -12,40 +12,40 @@ export interface ServersOptions {
 }
 
 /** One server's report, or the error that prevented it. */
-export interface ServerAnswer {
+export interface ReportResult {
   readonly address: Address;
   readonly report: KvReport | undefined;
-  readonly refusal: Refusal | undefined;
+  readonly error: Refusal | undefined;
 }
 
 /** Queries all servers concurrently. A server that fails yields a result with `error`. */
-export function answersOf(
+export function fetchReports(
   { connect, password }: ServersOptions,
-  answerMs = answerMsMax,
-): Promise<readonly ServerAnswer[]> {
+  timeoutMs = defaultReplyTimeoutMs,
+): Promise<readonly ReportResult[]> {
   return Promise.all(
-    connect.map(async (address): Promise<ServerAnswer> => {
+    connect.map(async (address): Promise<ReportResult> => {
       try {
-        const report = await reportOf(address, password, answerMs);
-        return { address, report, refusal: undefined };
+        const report = await fetchReport(address, password, timeoutMs);
+        return { address, report, error: undefined };
       } catch (error) {
         if (!(error instanceof Refusal)) throw error;
-        return { address, report: undefined, refusal: error };
+        return { address, report: undefined, error };
       }
     }),
   );
 }
 
 /** Fetches one server's report. Rejects with a {@link Refusal}. */
-export async function reportOf(
+export async function fetchReport(
   address: Address,
   password: string | undefined,
-  answerMs = answerMsMax,
+  timeoutMs = defaultReplyTimeoutMs,
 ): Promise<KvReport> {
-  const [reply] = await askRedis(address, [['RAFTCHART', 'STATUS']], password, answerMs);
-  const isStranger = reply?.type === 'error' && reply.text.startsWith('ERR unknown command');
-  if (!isStranger) assertNoError(address, reply!);
-  const report = reply?.type === 'bytes' ? parsed(reply.bytes) : undefined;
+  const [reply] = await sendRedisCommands(address, [['RAFTCHART', 'STATUS']], password, timeoutMs);
+  const isOtherProduct = reply?.type === 'error' && reply.text.startsWith('ERR unknown command');
+  if (!isOtherProduct) assertNoError(address, reply!);
+  const report = reply?.type === 'bytes' ? parseReport(reply.bytes) : undefined;
   if (report !== undefined) return report;
   throw new Refusal(`the server at ${addressText(address)} is not a raftchart server`);
 }
@@ -54,17 +54,17 @@ export async function reportOf(
  * Returns the report of the leader with the highest term. A deposed leader may still claim the
  * role.
  */
-export function leaderAmong(answers: readonly ServerAnswer[]): KvReport | undefined {
-  const leaders = answers.flatMap(({ report }) => (report?.role === 'leader' ? report : []));
+export function leaderReport(results: readonly ReportResult[]): KvReport | undefined {
+  const leaders = results.flatMap(({ report }) => (report?.role === 'leader' ? report : []));
   return leaders.sort((a, b) => b.term - a.term)[0];
 }
 
 /** Returns the error of the first server that failed. */
-export function refusalAmong(answers: readonly ServerAnswer[]): Refusal | undefined {
-  return answers.find(({ refusal }) => refusal !== undefined)?.refusal;
+export function firstError(results: readonly ReportResult[]): Refusal | undefined {
+  return results.find(({ error: refusal }) => refusal !== undefined)?.error;
 }
 
-function parsed(bytes: Uint8Array): KvReport | undefined {
+function parseReport(bytes: Uint8Array): KvReport | undefined {
   try {
     const report = JSON.parse(new TextDecoder().decode(bytes)) as KvReport | null;
     return typeof report?.id === 'string' ? report : undefined;

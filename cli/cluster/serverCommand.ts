@@ -31,14 +31,14 @@ export function addBootstrapOption(command: Command): Command {
     .addOption(new Option('--found', 'alias of --bootstrap').implies({ bootstrap: true }));
 }
 
-interface Named {
+interface ServerListOptions {
   readonly id: ServerId;
   readonly servers?: Readonly<Record<ServerId, string>>;
 }
 
 /** Fails with a usage error if `--servers` is given but does not include this server. */
-export function assertNamed({ id, servers = {} }: Named, command: Command): void {
-  const known = Object.keys(servers);
-  if (known.length === 0 || known.includes(id)) return;
-  command.error(`error: --servers names ${known.join(', ')}, but not this server, ${id}`);
+export function assertNamed({ id, servers = {} }: ServerListOptions, command: Command): void {
+  const listedIds = Object.keys(servers);
+  if (listedIds.length === 0 || listedIds.includes(id)) return;
+  command.error(`error: --servers names ${listedIds.join(', ')}, but not this server, ${id}`);
 }

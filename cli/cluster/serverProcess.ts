@@ -5,13 +5,13 @@ import type { Notice } from '../../services/kv/nodeKvServer.js';
 import { nodeOptions } from '../../services/kv/nodeOptions.js';
 import { compiledMainPath, ManagedProcess } from '../managedProcess.js';
 import { type ClusterPlan, loopback, type PlannedServer, raftAddresses } from './clusterPlan.js';
-import type { Order, Report, Statuses } from './report.js';
+import type { GroupStatuses, ServerMessage, SupervisorCommand } from './report.js';
 
 /** A server that has not exited this long after the stop command is killed. */
-export const stopMsMax = 5_000;
+export const stopTimeoutMs = 5_000;
 
 /** Number of trailing stderr characters that are kept. */
-const stderrMax = 8_192;
+const stderrCharsMax = 8_192;
 /** How long a stopping server waits for its clients. Less than {@link stopTimeoutMs}. */
 const drainMs = 2_000;
 
@@ -26,10 +26,10 @@ export interface ServerSettings {
 }
 
 /** Receives the events of a server process. */
-export interface Watcher {
+export interface ServerListener {
   /** Called when the server's state or status changes. */
-  changed(server: ServerProcess): void;
-  notice(server: ServerProcess, notice: Notice): void;
+  onChange(server: ServerProcess): void;
+  onNotice(server: ServerProcess, notice: Notice): void;
 }
 
 /**
@@ -45,29 +45,29 @@ export class ServerProcess {
   /** The last reported status of the first group. */
   status: Status | undefined;
   /** The last reported status of every group. */
-  groups: Statuses = {};
+  groups: GroupStatuses = {};
   /** Why the process exited: its last line of stderr, or else its signal or exit code. */
-  reason = '';
+  exitReason = '';
   /** The stderr lines before `exitReason`. */
-  complaints: readonly string[] = [];
+  stderrLines: readonly string[] = [];
   readonly #process: ManagedProcess;
   readonly #ended: Promise<void>;
-  readonly #watcher: Watcher;
+  readonly #listener: ServerListener;
 
   /** Spawns the process. */
   constructor(
     plan: ClusterPlan,
     planned: PlannedServer,
     { password, redisCluster, maxmemory }: ServerSettings,
-    watcher: Watcher,
+    listener: ServerListener,
   ) {
     this.planned = planned;
-    this.#watcher = watcher;
-    const words = [...commandLine(plan, planned), `--maxmemory=${maxmemory}`];
-    if (redisCluster) words.push('--redis-cluster');
-    this.#process = new ManagedProcess([process.execPath, ...nodeOptions, ...words], {
+    this.#listener = listener;
+    const args = [...commandLine(plan, planned), `--maxmemory=${maxmemory}`];
+    if (redisCluster) args.push('--redis-cluster');
+    this.#process = new ManagedProcess([process.execPath, ...nodeOptions, ...args], {
       ipc: true,
-      outputCharsMax: stderrMax,
+      outputCharsMax: stderrCharsMax,
       env: {
         ...process.env,
         NODE_ENV: 'production',
@@ -75,8 +75,8 @@ export class ServerProcess {
         ...(password === undefined ? {} : { RAFTCHART_PASSWORD: password }),
       },
     });
-    this.#process.child.on('message', (report: Report) => this.#heard(report));
-    this.#ended = this.#process.ended.then((status) => this.#down(this.#whyEnded(status)));
+    this.#process.child.on('message', (message: ServerMessage) => this.#onMessage(message));
+    this.#ended = this.#process.ended.then((status) => this.#onExit(this.#describeExit(status)));
   }
 
   get pid(): number | undefined {
@@ -86,52 +86,52 @@ export class ServerProcess {
   /** Requests a stop, and resolves when the process has exited or had to be killed. */
   async stop(): Promise<'stopped' | 'killed'> {
     this.state = 'stopping';
-    this.#watcher.changed(this);
-    const order: Order = { type: 'stop' };
-    if (this.#process.child.connected) this.#process.child.send(order, () => {});
+    this.#listener.onChange(this);
+    const command: SupervisorCommand = { type: 'stop' };
+    if (this.#process.child.connected) this.#process.child.send(command, () => {});
     else this.#process.signal('SIGTERM');
     let isKilled = false;
     const timer = setTimeout(() => {
       isKilled = true;
       this.#process.signal('SIGKILL');
-    }, stopMsMax);
+    }, stopTimeoutMs);
     await this.#ended;
     clearTimeout(timer);
     return isKilled ? 'killed' : 'stopped';
   }
 
-  #heard(report: Report): void {
-    if (report.type === 'notice') {
-      this.#watcher.notice(this, report.notice);
+  #onMessage(message: ServerMessage): void {
+    if (message.type === 'notice') {
+      this.#listener.onNotice(this, message.notice);
       return;
     }
-    if (report.type === 'status') {
-      this.status = report.status;
-      this.groups = report.groups;
-    } else if (report.type === 'removed') this.state = 'removed';
+    if (message.type === 'status') {
+      this.status = message.status;
+      this.groups = message.groups;
+    } else if (message.type === 'removed') this.state = 'removed';
     else if (this.state === 'starting') this.state = 'up';
-    this.#watcher.changed(this);
+    this.#listener.onChange(this);
   }
 
   /** Whether the server has reached a final state. */
-  get isOver(): boolean {
+  get isFinished(): boolean {
     return ['stopped', 'removed', 'down'].includes(this.state);
   }
 
-  #down(reason: string): void {
-    if (this.isOver) return;
-    this.reason = reason;
+  #onExit(reason: string): void {
+    if (this.isFinished) return;
+    this.exitReason = reason;
     this.state = this.state === 'stopping' ? 'stopped' : 'down';
-    this.#watcher.changed(this);
+    this.#listener.onChange(this);
   }
 
-  #whyEnded(status: number | NodeJS.Signals): string {
+  #describeExit(status: number | NodeJS.Signals): string {
     const { spawnError, stderr } = this.#process;
     if (spawnError !== undefined) return spawnError.message;
     const lines = stderr.split('\n').filter((line) => line.trim() !== '');
     const isSignal = typeof status === 'string';
     const lastLine = isSignal ? undefined : lines.pop()?.replace(/^raftchart: /u, '');
-    this.complaints = lines;
+    this.stderrLines = lines;
     if (isSignal) return `ended by ${status}`;
     return lastLine ?? (status === 0 ? 'stopped on request' : `ended with exit code ${status}`);
   }

@@ -7,25 +7,25 @@ import { eventually, patienceMs } from '../../properties/support/eventually.js';
 import { type CommandRun, Workplace } from '../commandRun.fixture.js';
 import { freeBasePort } from '../freePorts.js';
 import { raftPortOffset } from '../optionValues.js';
-import { askRedis } from './askRedis.js';
+import { sendRedisCommands } from './askRedis.js';
 import { clusterPlan } from './clusterPlan.js';
-import { foundCluster } from './foundCluster.js';
+import { bootstrapCluster } from './foundCluster.js';
 
 /** The ports that `start` needs for three servers, as offsets from `--port`. */
 const neededPorts = [0, 1, 2].flatMap((i) => [i, i + raftPortOffset]);
 
-let place: Workplace;
+let workspace: Workplace;
 let port: number;
 const clients: Redis[] = [];
 
 beforeEach(async () => {
-  place = new Workplace();
+  workspace = new Workplace();
   port = await freeBasePort(neededPorts);
 });
 
 afterEach(async () => {
   for (const client of clients.splice(0)) client.disconnect();
-  await place.remove();
+  await workspace.remove();
 });
 
 /** Returns a client that resends after an election, which is harmless in these tests. */
@@ -36,14 +36,14 @@ function client(server: number): Redis {
   return redis;
 }
 
-const start = (...words: string[]) => place.run('start', '--port', String(port), ...words);
+const start = (...args: string[]) => workspace.run('start', '--port', String(port), ...args);
 
 /** Returns the last leader printed. A busy machine may cause extra elections. */
 const leaderOf = ({ stdout }: CommandRun): string =>
   [...stdout.matchAll(/(s\d) leads in term \d+/gu)].at(-1)?.[1] ?? '';
 
 /** Waits until all servers are up, and returns the leader and the process ids. */
-async function up(run: CommandRun) {
+async function waitUntilUp(run: CommandRun) {
   const [, list = ''] = await run.printed(/all servers are up: (.*); s\d leads in term \d+/u);
   const leader = leaderOf(run);
   const pids = new Map<string, number>();
@@ -66,7 +66,7 @@ function isRunning(pid: number): boolean {
 describe('raftchart start', () => {
   it('bootstraps a cluster, serves every port, stops on Ctrl-C, and keeps the data', async () => {
     const first = start();
-    const { pids } = await up(first);
+    const { pids } = await waitUntilUp(first);
     expect(pids.size).toBe(3);
     expect(first.stdout).toContain(`redis-cli -p ${port} SET greeting hello`);
     expect(await client(1).set('greeting', 'hello')).toBe('OK');
@@ -84,7 +84,7 @@ describe('raftchart start', () => {
     expect([...pids.values()].filter(isRunning)).toEqual([]);
 
     const second = start();
-    await up(second);
+    await waitUntilUp(second);
     expect(second.stdout).not.toContain('new cluster');
     expect(await client(2).get('greeting')).toBe('hello');
     second.signal('SIGTERM');
@@ -94,18 +94,18 @@ describe('raftchart start', () => {
   it('suggests commands as soon as every server accepts them, even without a leader', async () => {
     await start().printed(new RegExp(`redis-cli -p ${port} SET greeting hello`, 'u'));
     const set = [['SET', 'greeting', 'hello']];
-    const answers = [0, 1, 2].map((i) =>
-      askRedis({ host: '127.0.0.1', port: port + i }, set, undefined, patienceMs),
+    const replies = [0, 1, 2].map((i) =>
+      sendRedisCommands({ host: '127.0.0.1', port: port + i }, set, undefined, patienceMs),
     );
-    for (const [answer] of await Promise.all(answers)) {
+    for (const [reply] of await Promise.all(replies)) {
       // On a busy machine, the first election may outlast a command's timeout.
-      expect(answer).toMatchObject({ text: expect.stringMatching(/^(OK$|CLUSTERDOWN )/u) });
+      expect(reply).toMatchObject({ text: expect.stringMatching(/^(OK$|CLUSTERDOWN )/u) });
     }
   });
 
   it('continues with two servers if the leader is killed, and prints the new leader', async () => {
     const run = start();
-    const { leader, pids } = await up(run);
+    const { leader, pids } = await waitUntilUp(run);
     const other = leader === 's1' ? 2 : 1;
     await client(other).set('key', 'before');
     process.kill(pids.get(leader)!, 'SIGKILL');
@@ -115,22 +115,24 @@ describe('raftchart start', () => {
     await client(other).set('key', 'after');
     run.signalGroup('SIGINT');
     expect(await run.ended).toBe(0);
-    const again = start();
-    await up(again);
+    const restarted = start();
+    await waitUntilUp(restarted);
     expect(await client(Number(leader.slice(1))).get('key')).toBe('after');
   });
 
   it('recovers from an interrupted bootstrap', async () => {
     const first = start();
-    await eventually(() => expect(existsSync(path.join(place.folder, 'data', 's1'))).toBe(true));
+    await eventually(() =>
+      expect(existsSync(path.join(workspace.folder, 'data', 's1'))).toBe(true),
+    );
     first.signalGroup('SIGINT');
     await first.ended;
-    await up(start());
+    await waitUntilUp(start());
   });
 
   it('kills a server that does not stop in time, and reports it', async () => {
     const run = start();
-    const { leader, pids } = await up(run);
+    const { leader, pids } = await waitUntilUp(run);
     const stuck = leader === 's3' ? 's2' : 's3';
     process.kill(pids.get(stuck) ?? 0, 'SIGSTOP');
     run.signalGroup('SIGINT');
@@ -142,14 +144,14 @@ describe('raftchart start', () => {
 
   it('leaves no server behind when it is killed itself', async () => {
     const run = start();
-    const { pids } = await up(run);
+    const { pids } = await waitUntilUp(run);
     run.signal('SIGKILL');
     await eventually(() => expect([...pids.values()].filter(isRunning)).toEqual([]));
   });
 
   it('passes the password to all servers, and never prints it', async () => {
     const run = start('--password', 'secret');
-    await up(run);
+    await waitUntilUp(run);
     await expect(client(1).get('key')).rejects.toThrow('NOAUTH');
     const allowed = new Redis(port, { password: 'secret' });
     clients.push(allowed);
@@ -159,57 +161,57 @@ describe('raftchart start', () => {
 });
 
 describe('raftchart start fails in one line, and leaves nothing running, when', () => {
-  async function refused(run: CommandRun): Promise<string> {
+  async function expectError(run: CommandRun): Promise<string> {
     expect(await run.ended).toBe(1);
     expect(run.stderr.trimEnd().split('\n')).toHaveLength(1);
     expect(run.stderr).toMatch(/^raftchart: /u);
     return run.stderr;
   }
 
-  async function found(): Promise<void> {
-    const data = path.join(place.folder, 'data');
-    await foundCluster(clusterPlan({ cluster: 'main', data, port, servers: 3 }));
+  async function bootstrap(): Promise<void> {
+    const data = path.join(workspace.folder, 'data');
+    await bootstrapCluster(clusterPlan({ cluster: 'main', data, port, servers: 3 }));
   }
 
   it.each([1, 100])('a port is taken (%i above the first)', async (offset) => {
-    const taken = createServer();
-    await new Promise<void>((resolve) => taken.listen(port + offset, '127.0.0.1', resolve));
+    const blocker = createServer();
+    await new Promise<void>((resolve) => blocker.listen(port + offset, '127.0.0.1', resolve));
     try {
-      const line = await refused(start());
+      const line = await expectError(start());
       expect(line).toContain(`port ${port + offset} on 127.0.0.1`);
       expect(line).toContain('choose others with --port');
     } finally {
-      taken.close();
+      blocker.close();
     }
-    expect(existsSync(path.join(place.folder, 'data')), 'nothing was bootstrapped').toBe(false);
+    expect(existsSync(path.join(workspace.folder, 'data')), 'nothing was bootstrapped').toBe(false);
   });
 
   it('the data path is a file', async () => {
-    writeFileSync(path.join(place.folder, 'data'), 'a file');
-    const line = await refused(start());
+    writeFileSync(path.join(workspace.folder, 'data'), 'a file');
+    const line = await expectError(start());
     expect(line).toContain('data/s1');
     expect(line).toContain('choose another folder with --data');
   });
 
   it('the path of one server is a file, and bootstraps all once the file is removed', async () => {
-    mkdirSync(path.join(place.folder, 'data'));
-    writeFileSync(path.join(place.folder, 'data', 's3'), 'a file');
-    expect(await refused(start())).toContain('data/s3');
-    rmSync(path.join(place.folder, 'data', 's3'));
-    await up(start());
+    mkdirSync(path.join(workspace.folder, 'data'));
+    writeFileSync(path.join(workspace.folder, 'data', 's3'), 'a file');
+    expect(await expectError(start())).toContain('data/s3');
+    rmSync(path.join(workspace.folder, 'data', 's3'));
+    await waitUntilUp(start());
   });
 
   it('the data belongs to another cluster', async () => {
-    await found();
-    const line = await refused(start('--cluster', 'other'));
+    await bootstrap();
+    const line = await expectError(start('--cluster', 'other'));
     expect(line).toContain('data/s1 belongs to server s1 of cluster main');
   });
 
   it('a majority has lost its folders', async () => {
-    await found();
-    const folders = ['s2', 's3'].map((id) => path.join(place.folder, 'data', id));
+    await bootstrap();
+    const folders = ['s2', 's3'].map((id) => path.join(workspace.folder, 'data', id));
     for (const folder of folders) rmSync(folder, { recursive: true });
-    const line = await refused(start());
+    const line = await expectError(start());
     expect(line).toContain(
       'data/s2 and data/s3 are empty, and the other servers are not a majority',
     );
@@ -218,21 +220,21 @@ describe('raftchart start fails in one line, and leaves nothing running, when', 
   });
 
   it('the cluster has more servers than requested', async () => {
-    await found();
-    expect(await refused(start('--servers', '1'))).toContain('data also has a server s2');
+    await bootstrap();
+    expect(await expectError(start('--servers', '1'))).toContain('data also has a server s2');
   });
 
   it.runIf(process.platform === 'linux')('another process uses its folders', async () => {
-    await up(start());
-    const elsewhere = await freeBasePort(neededPorts);
-    const line = await refused(place.run('start', '--port', String(elsewhere)));
+    await waitUntilUp(start());
+    const otherPort = await freeBasePort(neededPorts);
+    const line = await expectError(workspace.run('start', '--port', String(otherPort)));
     expect(line).toContain('a server is running on data/s');
   });
 
   it('a server does not start, and gives the reason', async () => {
-    await found();
-    writeFileSync(path.join(place.folder, 'data', 's2', 'wal-0000000001.log'), 'rotten');
-    const line = await refused(start());
+    await bootstrap();
+    writeFileSync(path.join(workspace.folder, 'data', 's2', 'wal-0000000001.log'), 'rotten');
+    const line = await expectError(start());
     expect(line).toContain('server s2 did not start');
     expect(line).toContain('wal-0000000001.log');
   });

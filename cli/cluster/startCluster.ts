@@ -9,7 +9,7 @@ import { dataBytesMax } from '../../services/kv/nodeDataBytesMax.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 import { Refusal } from '../refusal.js';
 import { assertPortsFree } from './assertPortsFree.js';
-import { changedPlan } from './changedPlan.js';
+import { planFromData } from './changedPlan.js';
 import {
   type ClusterPlan,
   clusterPlan,
@@ -19,10 +19,10 @@ import {
   replacementLines,
 } from './clusterPlan.js';
 import type { ServerRow } from './clusterTable.js';
-import { type Display, displayOn, leaderOf } from './display.js';
-import { foundCluster } from './foundCluster.js';
-import { foundGroups, groupCount, groupsIn } from './groups/foundGroups.js';
-import { ServerProcess, type ServerSettings, stopMsMax } from './serverProcess.js';
+import { createDisplay, type Display, leaderRow } from './display.js';
+import { bootstrapCluster } from './foundCluster.js';
+import { bootstrapGroups, countExistingGroups, resolveGroupCount } from './groups/foundGroups.js';
+import { ServerProcess, type ServerSettings, stopTimeoutMs } from './serverProcess.js';
 
 export interface StartOptions extends PlanOptions {
   /** The password for Redis clients, if any. */
@@ -46,32 +46,34 @@ const noticeDelayMs = 1_000;
  * servers are down, and leaves no process behind.
  */
 export async function startCluster(options: StartOptions): Promise<void> {
-  const changed = await changedPlan(options);
-  const whole = changed ?? clusterPlan(options);
+  const storedPlan = await planFromData(options);
+  const fullPlan = storedPlan ?? clusterPlan(options);
   let cluster: LocalCluster | undefined;
   let isStopped = false;
   // Registered first, or Ctrl-C could leave the cluster partly bootstrapped.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => {
       isStopped = true;
-      if (cluster === undefined) setTimeout(giveUp, stopMsMax).unref();
+      if (cluster === undefined) setTimeout(abortBootstrap, stopTimeoutMs).unref();
       else void cluster.stop();
     });
   }
-  const before = await groupsIn(whole);
-  const groups = groupCount(before, options.groups);
-  await assertPortsFree(whole, groups);
-  const isKnown = changed !== undefined;
-  const { isNew, lost } = isKnown ? { isNew: false, lost: [] } : await foundCluster(whole);
-  const plan = lost.length === 0 ? whole : planWithout(whole, lost);
-  assertWhole(plan, groups - before);
-  const lacking = await foundGroups(plan, groups);
+  const existingGroups = await countExistingGroups(fullPlan);
+  const groups = resolveGroupCount(existingGroups, options.groups);
+  await assertPortsFree(fullPlan, groups);
+  const hasStoredPlan = storedPlan !== undefined;
+  const { isNew, lost } = hasStoredPlan
+    ? { isNew: false, lost: [] }
+    : await bootstrapCluster(fullPlan);
+  const plan = lost.length === 0 ? fullPlan : planWithout(fullPlan, lost);
+  assertCanAddGroups(plan, groups - existingGroups);
+  const missingDataLines = await bootstrapGroups(plan, groups);
   if (isStopped) return;
-  const display = displayOn(process.stdout);
-  const news = isNew ? 'a new cluster, ' : '';
+  const display = createDisplay(process.stdout);
+  const newClusterText = isNew ? 'a new cluster, ' : '';
   const ids = plan.servers.map(({ id }) => id).join(', ');
-  display.say(`raftchart: starting ${ids}: ${news}data in ${plan.folder}`);
-  for (const line of [...lacking, ...replacementLines(plan)]) display.say(line);
+  display.printLine(`raftchart: starting ${ids}: ${newClusterText}data in ${plan.folder}`);
+  for (const line of [...missingDataLines, ...replacementLines(plan)]) display.printLine(line);
   const { password, redisCluster = false } = options;
   const { maxmemory = dataBytesMax(plan.servers.length) } = options;
   cluster = new LocalCluster({ ...plan, groups }, { password, redisCluster, maxmemory }, display);
@@ -79,27 +81,27 @@ export async function startCluster(options: StartOptions): Promise<void> {
 }
 
 /** New groups need every server to be present, or they would permanently have fewer members. */
-function assertWhole({ absent = {} }: ClusterPlan, newGroups: number): void {
-  const [lost] = Object.keys(absent);
-  if (newGroups === 0 || lost === undefined) return;
-  throw new Refusal(`${lost} has no data here: replace it before adding groups`);
+function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroups: number): void {
+  const [absentId] = Object.keys(absent);
+  if (newGroups === 0 || absentId === undefined) return;
+  throw new Refusal(`${absentId} has no data here: replace it before adding groups`);
 }
 
 /** Exits if a hung disk blocks the bootstrap after a signal. */
-function giveUp(): void {
+function abortBootstrap(): void {
   console.error('raftchart: the disk did not respond in time; the bootstrap is incomplete');
   process.exit(1);
 }
 
 /** Returns commands to try. Servers queue them until there is a leader. */
-function firstSteps({ servers, groups = 1 }: ClusterPlan): string[] {
-  const first = servers[0]!.redisPort;
-  const other = servers.at(-1)!.redisPort;
+function gettingStartedLines({ servers, groups = 1 }: ClusterPlan): string[] {
+  const firstPort = servers[0]!.redisPort;
+  const lastPort = servers.at(-1)!.redisPort;
   return [
     '',
-    `  redis-cli -p ${first} SET greeting hello`,
-    `  redis-cli -p ${other} GET greeting          any server accepts any command`,
-    ...(groups > 1 ? [`  raftchart shards status --connect ${loopback}:${first}`] : []),
+    `  redis-cli -p ${firstPort} SET greeting hello`,
+    `  redis-cli -p ${lastPort} GET greeting          any server accepts any command`,
+    ...(groups > 1 ? [`  raftchart shards status --connect ${loopback}:${firstPort}`] : []),
     '  Ctrl-C stops all servers',
   ];
 }
@@ -121,14 +123,14 @@ class LocalCluster {
     this.ended = new Promise((resolve, reject) => {
       this.#settle = () => (this.#failure === undefined ? resolve() : reject(this.#failure));
     });
-    const watcher = {
-      changed: (server: ServerProcess) => this.#changed(server),
-      notice: (server: ServerProcess, notice: Notice) => this.#notice(server, notice),
+    const listener = {
+      onChange: (server: ServerProcess) => this.#onChange(server),
+      onNotice: (server: ServerProcess, notice: Notice) => this.#onNotice(server, notice),
     };
     this.#servers = plan.servers.map(
-      (planned) => new ServerProcess(plan, planned, settings, watcher),
+      (planned) => new ServerProcess(plan, planned, settings, listener),
     );
-    this.#show();
+    this.#updateDisplay();
   }
 
   /** Stops the followers before the leader, which avoids a needless election. */
@@ -138,7 +140,7 @@ class LocalCluster {
   }
 
   async #stopAll(): Promise<void> {
-    const leaderId = leaderOf(this.#rows())?.id;
+    const leaderId = leaderRow(this.#rows())?.id;
     const isLeader = ({ planned }: ServerProcess): boolean => planned.id === leaderId;
     const followers = this.#servers.filter((server) => !isLeader(server));
     await Promise.all(followers.map((server) => this.#stopOne(server, '')));
@@ -149,50 +151,55 @@ class LocalCluster {
     this.#settle();
   }
 
-  async #stopOne(server: ServerProcess, which: string): Promise<void> {
-    if (server.isOver) return;
+  async #stopOne(server: ServerProcess, suffix: string): Promise<void> {
+    if (server.isFinished) return;
     const outcome = await server.stop();
-    this.#display.say(`${outcome} ${server.planned.id}${which}`);
+    this.#display.printLine(`${outcome} ${server.planned.id}${suffix}`);
     const { id } = server.planned;
     if (outcome === 'killed') this.#failure ??= new Refusal(`server ${id} did not stop in time`);
   }
 
-  #changed(server: ServerProcess): void {
-    if (server.state === 'down' && this.#stopping === undefined) this.#lost(server);
+  #onChange(server: ServerProcess): void {
+    if (server.state === 'down' && this.#stopping === undefined) this.#onServerDown(server);
     if (!this.#wasUp && this.#servers.every(({ state }) => state === 'up')) {
       this.#wasUp = true;
-      for (const line of firstSteps(this.#plan)) this.#display.say(line);
+      for (const line of gettingStartedLines(this.#plan)) this.#display.printLine(line);
     }
-    this.#show();
+    this.#updateDisplay();
   }
 
-  #lost({ planned: { id }, reason, complaints }: ServerProcess): void {
-    for (const line of complaints) this.#display.say(`${id}: ${line}`);
+  #onServerDown({
+    planned: { id },
+    exitReason: reason,
+    stderrLines: complaints,
+  }: ServerProcess): void {
+    for (const line of complaints) this.#display.printLine(`${id}: ${line}`);
     if (!this.#wasUp) {
       this.#failure = new Refusal(`server ${id} did not start: ${reason}`);
       void this.stop();
-    } else if (this.#servers.every(({ isOver }) => isOver)) {
+    } else if (this.#servers.every(({ isFinished: isOver }) => isOver)) {
       this.#failure = new Refusal(`server ${id}, the last one, is down: ${reason}`);
       void this.stop();
     } else {
-      this.#display.say(`${id} is down: ${reason}; the others continue`);
+      this.#display.printLine(`${id} is down: ${reason}; the others continue`);
     }
   }
 
-  #notice({ planned: { id } }: ServerProcess, { about, line }: Notice): void {
+  #onNotice({ planned: { id } }: ServerProcess, { about, line }: Notice): void {
     // A notice about the server itself is shown even while it starts.
-    const other = this.#servers.find(({ planned }) => planned.id === about && about !== id);
-    const isNews = (): boolean =>
-      this.#stopping === undefined && (other === undefined || other.state === 'up');
-    if (!isNews()) return;
+    const subject = this.#servers.find(({ planned }) => planned.id === about && about !== id);
+    const isRelevant = (): boolean =>
+      this.#stopping === undefined && (subject === undefined || subject.state === 'up');
+    if (!isRelevant()) return;
     const timer = setTimeout(() => {
-      if (isNews()) this.#display.say(about === id ? `${id}: ${line}` : `${id}: ${about}: ${line}`);
+      if (isRelevant())
+        this.#display.printLine(about === id ? `${id}: ${line}` : `${id}: ${about}: ${line}`);
     }, noticeDelayMs);
     timer.unref();
   }
 
-  #show(): void {
-    this.#display.show(this.#rows());
+  #updateDisplay(): void {
+    this.#display.update(this.#rows());
   }
 
   #rows(): ServerRow[] {

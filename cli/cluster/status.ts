@@ -5,7 +5,12 @@ import process from 'node:process';
 import { repeatUntilAborted } from '../polling.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
 import { StopSignals } from '../terminal/stopSignals.js';
-import { answersOf, refusalAmong, type ServerAnswer, type ServersOptions } from './serverAnswer.js';
+import {
+  fetchReports,
+  firstError,
+  type ReportResult,
+  type ServersOptions,
+} from './serverAnswer.js';
 import { statusDocument, statusTable } from './statusTable.js';
 
 export interface StatusOptions extends ServersOptions {
@@ -16,41 +21,42 @@ export interface StatusOptions extends ServersOptions {
 }
 
 /** Poll interval of `--watch`. A server that takes longer to respond is shown as down. */
-const watchMs = 1_000;
+const watchIntervalMs = 1_000;
 
 /**
  * Prints a line per server. Rejects with a Refusal if a server does not respond, except with
  * `--watch`.
  */
-export async function status(options: StatusOptions): Promise<void> {
+export async function showStatus(options: StatusOptions): Promise<void> {
   if (options.watch === true) return watch(options);
-  const answers = await answersOf(options);
-  for (const line of linesOf(options, answers)) console.log(line);
-  const refusal = refusalAmong(answers);
-  if (refusal !== undefined) throw refusal;
+  const results = await fetchReports(options);
+  for (const line of formatStatus(options, results)) console.log(line);
+  const error = firstError(results);
+  if (error !== undefined) throw error;
 }
 
 async function watch(options: StatusOptions): Promise<void> {
   const { stdout } = process;
-  const place = stdout.isTTY && options.json !== true ? new LinesInPlace(stdout) : undefined;
-  const stop = new StopSignals();
-  const unread = new AbortController();
-  stdout.once('error', () => unread.abort());
+  const liveLines = stdout.isTTY && options.json !== true ? new LinesInPlace(stdout) : undefined;
+  const stopSignals = new StopSignals();
+  const stdoutClosed = new AbortController();
+  stdout.once('error', () => stdoutClosed.abort());
   await repeatUntilAborted(
-    watchMs,
-    AbortSignal.any([stop.signal, unread.signal]),
+    watchIntervalMs,
+    AbortSignal.any([stopSignals.signal, stdoutClosed.signal]),
     async (round) => {
-      const answers = await answersOf(options, watchMs);
-      const lines = linesOf(options, answers);
-      if (place !== undefined) return place.draw(lines.map((line) => line.slice(0, place.width)));
+      const results = await fetchReports(options, watchIntervalMs);
+      const lines = formatStatus(options, results);
+      if (liveLines !== undefined)
+        return liveLines.draw(lines.map((line) => line.slice(0, liveLines.width)));
       // Without a terminal, the header is printed only once.
-      const isHeaded = round > 0 && options.json !== true;
-      for (const line of lines.slice(isHeaded ? 1 : 0)) console.log(line);
+      const skipsHeader = round > 0 && options.json !== true;
+      for (const line of lines.slice(skipsHeader ? 1 : 0)) console.log(line);
     },
   );
-  stop.forget();
+  stopSignals.forget();
 }
 
-function linesOf({ json }: StatusOptions, answers: readonly ServerAnswer[]): string[] {
-  return json === true ? [JSON.stringify(statusDocument(answers))] : statusTable(answers);
+function formatStatus({ json }: StatusOptions, results: readonly ReportResult[]): string[] {
+  return json === true ? [JSON.stringify(statusDocument(results))] : statusTable(results);
 }

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { Refusal } from '../refusal.js';
-import { leaderAmong, type ServerAnswer } from './serverAnswer.js';
+import { leaderReport, type ReportResult } from './serverAnswer.js';
 import { statusDocument, statusTable } from './statusTable.js';
 
-function answer(port: number, report: Partial<KvReport>): ServerAnswer {
-  const whole: KvReport = {
+function resultOf(port: number, report: Partial<KvReport>): ReportResult {
+  const fullReport: KvReport = {
     id: 's1',
     role: 'follower',
     term: 7,
@@ -31,10 +31,10 @@ function answer(port: number, report: Partial<KvReport>): ServerAnswer {
     expires: 0,
     ...report,
   };
-  return { address: { host: 'h', port }, report: whole, refusal: undefined };
+  return { address: { host: 'h', port }, report: fullReport, error: undefined };
 }
 
-const behind = {
+const laggingFollower = {
   state: 'replicating',
   matchIndex: 80,
   lagEntries: 11,
@@ -43,25 +43,26 @@ const behind = {
   silentMs: 3,
   snapshotOffset: undefined,
 } as const;
-const follower = answer(1, {});
-const leader = answer(2, {
+const follower = resultOf(1, {});
+const leader = resultOf(2, {
   id: 's2',
   role: 'leader',
   snapshotIndex: 40,
-  followers: { s1: behind },
+  followers: { s1: laggingFollower },
 });
-const down: ServerAnswer = {
+const down: ReportResult = {
   address: { host: 'h', port: 3 },
   report: undefined,
-  refusal: new Refusal('no server at h:3'),
+  error: new Refusal('no server at h:3'),
 };
 
 describe('the table of servers', () => {
   it('shows the lag of each follower as reported by the leader, and servers that are down', () => {
     const lines = statusTable([follower, leader, down]).map((line) => line.split(/ {2,}/u));
     const [header, ...rows] = lines.map(([address, ...cells]) => [address, cells.join(' ')]);
-    const known = 'SERVER ROLE TERM LEADER COMMITTED APPLIED SNAPSHOT LAG LAG MS DISK KEYS MEMORY';
-    expect(header).toEqual(['REDIS CLIENTS', known]);
+    const expectedHeader =
+      'SERVER ROLE TERM LEADER COMMITTED APPLIED SNAPSHOT LAG LAG MS DISK KEYS MEMORY';
+    expect(header).toEqual(['REDIS CLIENTS', expectedHeader]);
     expect(rows).toEqual([
       ['h:1', 's1 follower 7 s2 90 89 - 11 42 ok 5 15%'],
       ['h:2', 's2 leader 7 s2 90 89 40 - - ok 5 15%'],
@@ -70,9 +71,9 @@ describe('the table of servers', () => {
   });
 
   it('prefers the leader with the highest term', () => {
-    const old = answer(4, { id: 's4', role: 'leader', term: 6 });
-    expect(leaderAmong([old, leader, down])?.id).toBe('s2');
-    expect(leaderAmong([follower, down])).toBeUndefined();
+    const deposedLeader = resultOf(4, { id: 's4', role: 'leader', term: 6 });
+    expect(leaderReport([deposedLeader, leader, down])?.id).toBe('s2');
+    expect(leaderReport([follower, down])).toBeUndefined();
   });
 });
 

@@ -2,7 +2,7 @@
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { addressText } from '../optionValues.js';
 import { type Column, textTable } from '../terminal/textTable.js';
-import { leaderAmong, type ServerAnswer } from './serverAnswer.js';
+import { leaderReport, type ReportResult } from './serverAnswer.js';
 
 type Cell = string | number | null | undefined;
 
@@ -10,56 +10,59 @@ type Cell = string | number | null | undefined;
  * A column, and how to compute its cell from a server's report and the leader's view of that
  * server.
  */
-interface Shown extends Column {
-  of(report: KvReport, follower: KvReport['followers'][string] | undefined): Cell;
+interface StatusColumn extends Column {
+  cellOf(report: KvReport, follower: KvReport['followers'][string] | undefined): Cell;
 }
 
-const shown: readonly Shown[] = [
-  { title: 'SERVER', align: 'left', of: ({ id }) => id },
-  { title: 'ROLE', align: 'left', of: ({ role }) => role },
-  { title: 'TERM', align: 'right', of: ({ term }) => term },
-  { title: 'LEADER', align: 'left', of: ({ leaderId }) => leaderId },
-  { title: 'COMMITTED', align: 'right', of: ({ commitIndex }) => commitIndex },
-  { title: 'APPLIED', align: 'right', of: ({ lastApplied }) => lastApplied },
-  { title: 'SNAPSHOT', align: 'right', of: ({ snapshotIndex }) => snapshotIndex || undefined },
-  { title: 'LAG', align: 'right', of: (_, follower) => follower?.lagEntries },
-  { title: 'LAG MS', align: 'right', of: (_, follower) => rounded(follower?.lagMs) },
-  { title: 'DISK', align: 'left', of: ({ disk }) => disk },
-  { title: 'KEYS', align: 'right', of: ({ keys }) => keys },
-  { title: 'MEMORY', align: 'right', of: memoryPart },
+const statusColumns: readonly StatusColumn[] = [
+  { title: 'SERVER', align: 'left', cellOf: ({ id }) => id },
+  { title: 'ROLE', align: 'left', cellOf: ({ role }) => role },
+  { title: 'TERM', align: 'right', cellOf: ({ term }) => term },
+  { title: 'LEADER', align: 'left', cellOf: ({ leaderId }) => leaderId },
+  { title: 'COMMITTED', align: 'right', cellOf: ({ commitIndex }) => commitIndex },
+  { title: 'APPLIED', align: 'right', cellOf: ({ lastApplied }) => lastApplied },
+  { title: 'SNAPSHOT', align: 'right', cellOf: ({ snapshotIndex }) => snapshotIndex || undefined },
+  { title: 'LAG', align: 'right', cellOf: (_, follower) => follower?.lagEntries },
+  { title: 'LAG MS', align: 'right', cellOf: (_, follower) => rounded(follower?.lagMs) },
+  { title: 'DISK', align: 'left', cellOf: ({ disk }) => disk },
+  { title: 'KEYS', align: 'right', cellOf: ({ keys }) => keys },
+  { title: 'MEMORY', align: 'right', cellOf: memoryPercent },
 ];
 
 /** Returns a header and a line per server and group. Unknown values are dashes. */
-export function statusTable(answers: readonly ServerAnswer[]): string[] {
-  const names = new Set(answers.flatMap(({ report }) => Object.keys(report?.groups ?? {})));
+export function statusTable(results: readonly ReportResult[]): string[] {
+  const groupNames = new Set(results.flatMap(({ report }) => Object.keys(report?.groups ?? {})));
   const address: Column = { title: 'REDIS CLIENTS', align: 'left' };
-  if (names.size === 0) return textTable([address, ...shown], rowsOf(answers));
-  const rows = [...names].flatMap((name) => {
-    const inGroup = answers.map((answer) => ({ ...answer, report: answer.report?.groups?.[name] }));
-    return rowsOf(inGroup).map((cells) => [name, ...cells]);
+  if (groupNames.size === 0) return textTable([address, ...statusColumns], rowsOf(results));
+  const rows = [...groupNames].flatMap((name) => {
+    const groupResults = results.map((result) => ({
+      ...result,
+      report: result.report?.groups?.[name],
+    }));
+    return rowsOf(groupResults).map((cells) => [name, ...cells]);
   });
-  return textTable([{ title: 'GROUP', align: 'left' }, address, ...shown], rows);
+  return textTable([{ title: 'GROUP', align: 'left' }, address, ...statusColumns], rows);
 }
 
 /** Returns the rows of one group. */
-function rowsOf(answers: readonly ServerAnswer[]): readonly string[][] {
-  const leader = leaderAmong(answers);
-  return answers.map(({ address, report }) => {
-    const cells = shown.map((column): string => {
+function rowsOf(results: readonly ReportResult[]): readonly string[][] {
+  const leader = leaderReport(results);
+  return results.map(({ address, report }) => {
+    const cells = statusColumns.map((column): string => {
       if (report === undefined) return column.title === 'ROLE' ? 'down' : '-';
-      return String(column.of(report, leader?.followers[report.id]) ?? '-');
+      return String(column.cellOf(report, leader?.followers[report.id]) ?? '-');
     });
     return [addressText(address), ...cells];
   });
 }
 
 /** Returns the JSON form of the status. Every field is present, and null if it has no value. */
-export function statusDocument(answers: readonly ServerAnswer[]): object {
-  const leader = leaderAmong(answers);
+export function statusDocument(results: readonly ReportResult[]): object {
+  const leader = leaderReport(results);
   return {
     leaderId: leader?.id ?? null,
     term: leader?.term ?? null,
-    servers: answers.map(({ address, report, refusal }) => ({
+    servers: results.map(({ address, report, error: refusal }) => ({
       address: addressText(address),
       error: refusal?.message ?? null,
       status: report ?? null,
@@ -68,7 +71,7 @@ export function statusDocument(answers: readonly ServerAnswer[]): object {
 }
 
 /** Formats the data size as a percentage of its limit. Earlier releases report neither. */
-function memoryPart({ dataBytes, dataBytesMax }: Partial<KvReport>): string | undefined {
+function memoryPercent({ dataBytes, dataBytesMax }: Partial<KvReport>): string | undefined {
   if (dataBytes === undefined || !dataBytesMax) return undefined;
   return `${Math.round((100 * dataBytes) / dataBytesMax)}%`;
 }

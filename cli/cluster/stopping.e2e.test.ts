@@ -2,33 +2,33 @@ import { connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { Workplace } from '../commandRun.fixture.js';
-import { ServedCluster, type ServedServer } from './serveRun.fixture.js';
+import { ServeCluster, type ServeClusterMember } from './serveRun.fixture.js';
 
-let place: Workplace;
-let cluster: ServedCluster;
+let workspace: Workplace;
+let cluster: ServeCluster;
 
 beforeEach(() => {
-  place = new Workplace();
+  workspace = new Workplace();
 });
 
 afterEach(async () => {
   cluster.closeClients();
-  await place.remove();
+  await workspace.remove();
 });
 
 /** Appends tags to one key through one server, sequentially, until it is stopped. */
 class Writer {
   readonly acknowledged: string[] = [];
   readonly ended: Promise<void>;
-  isOver = false;
+  isStopped = false;
 
-  constructor(server: ServedServer) {
+  constructor(server: ServeClusterMember) {
     this.ended = this.#write(server);
   }
 
-  async #write(server: ServedServer): Promise<void> {
+  async #write(server: ServeClusterMember): Promise<void> {
     let client = cluster.client(server);
-    for (let number = 0; !this.isOver; number++) {
+    for (let number = 0; !this.isStopped; number++) {
       const tag = `${server.id}.${number};`;
       try {
         await client.append('tags', tag);
@@ -44,14 +44,14 @@ class Writer {
 
 describe('a server that gets SIGTERM', () => {
   it('transfers leadership first, loses no acknowledged write, and exits with 0', async () => {
-    cluster = await ServedCluster.of(place, 3);
+    cluster = await ServeCluster.create(workspace, 3);
     for (const server of cluster.servers) {
       cluster.serve(server, '--drain-ms=60000');
     }
     const leader = await cluster.leader();
     const others = cluster.servers.filter((server) => server !== leader);
     const writers = cluster.servers.map((server) => new Writer(server));
-    const [atLeader, ...atOthers] = [
+    const [leaderWriter, ...followerWriters] = [
       writers[cluster.servers.indexOf(leader)]!,
       ...others.map((server) => writers[cluster.servers.indexOf(server)]!),
     ];
@@ -63,26 +63,26 @@ describe('a server that gets SIGTERM', () => {
     // npm forwards a signal that its children already received from the terminal.
     leader.run!.signal('SIGINT');
     expect(await leader.run!.ended).toBe(0);
-    atLeader.isOver = true;
-    await atLeader.ended;
-    const before = atOthers.map(({ acknowledged }) => acknowledged.length);
+    leaderWriter.isStopped = true;
+    await leaderWriter.ended;
+    const before = followerWriters.map(({ acknowledged }) => acknowledged.length);
     await eventually(() => {
-      expect(atOthers.every(({ acknowledged }, i) => acknowledged.length > before[i]! + 20)).toBe(
-        true,
-      );
+      expect(
+        followerWriters.every(({ acknowledged }, i) => acknowledged.length > before[i]! + 20),
+      ).toBe(true);
     });
-    for (const writer of writers) writer.isOver = true;
+    for (const writer of writers) writer.isStopped = true;
     await Promise.all(writers.map(({ ended }) => ended));
 
-    const stands = (await cluster.client(others[0]!).get('tags')) ?? '';
-    const tags = new Set(stands.match(/[^;]+;/gu));
-    const all = writers.flatMap(({ acknowledged }) => acknowledged);
-    expect(all.filter((tag) => !tags.has(tag))).toEqual([]);
+    const value = (await cluster.client(others[0]!).get('tags')) ?? '';
+    const tags = new Set(value.match(/[^;]+;/gu));
+    const acknowledgedTags = writers.flatMap(({ acknowledged }) => acknowledged);
+    expect(acknowledgedTags.filter((tag) => !tags.has(tag))).toEqual([]);
     expect(leader.run!.stderr).toContain('hands leadership over to');
   });
 
   it('exits in time without a majority, even while a client waits for a reply', async () => {
-    cluster = await ServedCluster.of(place, 2);
+    cluster = await ServeCluster.create(workspace, 2);
     const [first, second] = cluster.servers;
     for (const server of cluster.servers) cluster.serve(server, '--drain-ms=500');
     const leader = await cluster.leader();
@@ -90,18 +90,18 @@ describe('a server that gets SIGTERM', () => {
     follower.run!.signal('SIGKILL');
     await follower.run!.ended;
     const waiting = cluster.client(leader);
-    const answer = waiting.set('key', 'value').then(
+    const outcome = waiting.set('key', 'value').then(
       () => 'done',
       () => 'not known to be done',
     );
     await eventually(() => expect(waiting.status).toBe('ready'));
     leader.run!.signal('SIGTERM');
     expect(await leader.run!.ended).toBe(0);
-    expect(await answer).toBe('not known to be done');
+    expect(await outcome).toBe('not known to be done');
   });
 
   it('exits immediately on a later second signal, and warns about requests in flight', async () => {
-    cluster = await ServedCluster.of(place, 2);
+    cluster = await ServeCluster.create(workspace, 2);
     const [server] = cluster.servers;
     // A lone server has no leader, so the request stays pending.
     const run = cluster.serve(server!, '--drain-ms=60000');

@@ -6,16 +6,16 @@ import process from 'node:process';
 import type { Status } from '../../actors/observing/status.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
-import type { Order, Report, Statuses } from './report.js';
+import type { GroupStatuses, ServerMessage, SupervisorCommand } from './report.js';
 
 /** Whether a leader transfers leadership before it stops. */
 export type StopMode = 'handOver' | 'now';
 
 /** Receives a server's reports, and requests its shutdown. */
 export interface Supervisor {
-  report(report: Report): void;
+  report(report: ServerMessage): void;
   /** Calls `stop` when the server should stop, possibly more than once. */
-  whenToStop(stop: (mode: StopMode) => void): void;
+  onStopRequest(stop: (mode: StopMode) => void): void;
   /** Called after the server has stopped. */
   close(): void;
 }
@@ -24,22 +24,26 @@ export interface Supervisor {
  * npm forwards a signal that its children already received from the terminal. Signals within this
  * time of the first count as duplicates.
  */
-const sameSignalMs = 300;
+const duplicateSignalWindowMs = 300;
 
 /**
  * Returns a supervisor that prints reports, prefixed with `name`. The first signal stops the server
  * gracefully, and a second one exits immediately.
  */
-export function terminal(name: string, id: ServerId): Supervisor {
-  const last = new Map<string, string>();
-  const printStatus = (group: string, { role, term, leaderId }: Status, isAlone: boolean): void => {
+export function terminalSupervisor(name: string, id: ServerId): Supervisor {
+  const lastLines = new Map<string, string>();
+  const printStatus = (
+    group: string,
+    { role, term, leaderId }: Status,
+    isOnlyGroup: boolean,
+  ): void => {
     const leader = leaderId === undefined ? 'no leader known' : `${leaderId} leads`;
-    const where = isAlone ? name : `${name}: ${group}`;
-    const line = `${where}: ${role} in term ${term}, ${leader}`;
-    if (line !== last.get(group) && role !== 'stopped') console.log(line);
-    last.set(group, line);
+    const prefix = isOnlyGroup ? name : `${name}: ${group}`;
+    const line = `${prefix}: ${role} in term ${term}, ${leader}`;
+    if (line !== lastLines.get(group) && role !== 'stopped') console.log(line);
+    lastLines.set(group, line);
   };
-  const printStatuses = (statuses: Statuses): void => {
+  const printStatuses = (statuses: GroupStatuses): void => {
     const groups = Object.entries(statuses);
     for (const [group, status] of groups) printStatus(group, status, groups.length === 1);
   };
@@ -51,15 +55,15 @@ export function terminal(name: string, id: ServerId): Supervisor {
       else if (report.type === 'listening') console.log(`${name}: up; Ctrl-C stops it`);
       else if (report.type === 'notice') printNotice(report.notice);
     },
-    whenToStop(stop) {
-      let firstMs: number | undefined;
-      const heard = (): void => {
-        firstMs ??= performance.now();
-        if (performance.now() - firstMs < sameSignalMs) return stop('handOver');
+    onStopRequest(stop) {
+      let firstSignalMs: number | undefined;
+      const onSignal = (): void => {
+        firstSignalMs ??= performance.now();
+        if (performance.now() - firstSignalMs < duplicateSignalWindowMs) return stop('handOver');
         console.error(`${name}: exiting immediately; requests in flight may still take effect`);
         process.exit(1);
       };
-      for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, heard);
+      for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
     },
     close() {},
   };
@@ -69,21 +73,21 @@ export function terminal(name: string, id: ServerId): Supervisor {
  * Returns a supervisor that talks to `start` over IPC. The server stops if the parent process
  * exits.
  */
-export function parentProcess(): Supervisor {
-  const report = (what: Report): void => {
-    if (process.connected) process.send?.(what, undefined, undefined, () => {});
+export function ipcSupervisor(): Supervisor {
+  const report = (message: ServerMessage): void => {
+    if (process.connected) process.send?.(message, undefined, undefined, () => {});
   };
   process.on('warning', ({ message }) => {
     report({ type: 'notice', notice: { about: 'node', line: message } });
   });
   return {
     report,
-    whenToStop(stop) {
+    onStopRequest(stop) {
       // The terminal signals the whole process group, but the parent decides the shutdown order.
       for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
       process.on('SIGTERM', () => stop('handOver'));
-      process.on('message', (order: Order) => {
-        if (order.type === 'stop') stop('now');
+      process.on('message', (command: SupervisorCommand) => {
+        if (command.type === 'stop') stop('now');
       });
       process.on('disconnect', () => stop('now'));
       if (!process.connected) stop('now');

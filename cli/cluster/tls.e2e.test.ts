@@ -8,36 +8,36 @@ import { eventually } from '../../properties/support/eventually.js';
 import { Clerk } from '../../services/kv/clerk.js';
 import { bytesCodec } from '../../services/kv/store/kvStore.js';
 import { Workplace } from '../commandRun.fixture.js';
-import { ServedCluster } from './serveRun.fixture.js';
+import { ServeCluster } from './serveRun.fixture.js';
 
-const servers = authority('servers');
-let place: Workplace;
-let cluster: ServedCluster;
+const serverCa = authority('servers');
+let workspace: Workplace;
+let cluster: ServeCluster;
 
 beforeEach(async () => {
-  place = new Workplace();
-  cluster = await ServedCluster.of(place, 2);
-  write('ca.pem', servers.cert);
+  workspace = new Workplace();
+  cluster = await ServeCluster.create(workspace, 2);
+  write('ca.pem', serverCa.cert);
 });
 
 afterEach(async () => {
   cluster.closeClients();
-  await place.remove();
+  await workspace.remove();
 });
 
 function write(name: string, text: string): void {
-  writeFileSync(path.join(place.folder, name), text);
+  writeFileSync(path.join(workspace.folder, name), text);
 }
 
 /** Writes a server's certificate and key, and returns the TLS options for them. */
-function certified(id: string, name = id): string[] {
-  const { cert, key } = servers.issue({ uris: [`raftchart://main/${name}`] });
+function tlsArgsFor(id: string, name = id): string[] {
+  const { cert, key } = serverCa.issue({ uris: [`raftchart://main/${name}`] });
   write(`${id}.pem`, cert);
   write(`${id}.key`, key);
   return ['--tls-ca=ca.pem', `--tls-cert=${id}.pem`, `--tls-key=${id}.key`];
 }
 
-async function refused(run: ReturnType<ServedCluster['serve']>): Promise<string> {
+async function expectError(run: ReturnType<ServeCluster['serve']>): Promise<string> {
   expect(await run.ended).toBe(1);
   expect(run.stderr).toMatch(/^raftchart: [^\n]+\n$/u);
   return run.stderr;
@@ -47,13 +47,13 @@ describe('raftchart serve with TLS', () => {
   it('elects a leader, and serves native clients that have the token', async () => {
     write('token', 'open sesame\n');
     for (const server of cluster.servers) {
-      cluster.serve(server, ...certified(server.id), '--client-token-file=token');
+      cluster.serve(server, ...tlsArgsFor(server.id), '--client-token-file=token');
     }
     await cluster.leader();
     const port = tcpClientPort({
       servers: cluster.servers.map(({ raftPort }) => `127.0.0.1:${raftPort}`),
       cluster: 'main',
-      tls: { ca: servers.cert },
+      tls: { ca: serverCa.cert },
       token: 'open sesame',
     });
     const client = createClient<Uint8Array, Uint8Array, Uint8Array, Uint8Array>({
@@ -71,12 +71,14 @@ describe('raftchart serve with TLS', () => {
 
   it('rejects an unusable configuration in one line', async () => {
     const [s1, s2] = cluster.servers;
-    const wrong = cluster.serve(s1!, ...certified('s1', 's2'));
-    expect(await refused(wrong)).toContain('the certificate of this server is not for');
+    const wrongCertificate = cluster.serve(s1!, ...tlsArgsFor('s1', 's2'));
+    expect(await expectError(wrongCertificate)).toContain(
+      'the certificate of this server is not for',
+    );
     const missing = cluster.serve(s2!, '--tls-ca=none.pem', '--tls-cert=a', '--tls-key=b');
-    expect(await refused(missing)).toContain('none.pem');
-    const noToken = cluster.serve(s2!, ...certified('s2'), '--client-token-file=nowhere');
-    expect(await refused(noToken)).toContain('the client token cannot be read');
+    expect(await expectError(missing)).toContain('none.pem');
+    const noToken = cluster.serve(s2!, ...tlsArgsFor('s2'), '--client-token-file=nowhere');
+    expect(await expectError(noToken)).toContain('the client token cannot be read');
   });
 });
 
@@ -84,6 +86,6 @@ describe('raftchart serve without TLS', () => {
   it('does not listen beyond loopback without explicit permission', async () => {
     const [server] = cluster.servers;
     const run = cluster.serve(server!, `--listen=0.0.0.0:${server!.raftPort}`);
-    expect(await refused(run)).toContain('tls');
+    expect(await expectError(run)).toContain('tls');
   });
 });

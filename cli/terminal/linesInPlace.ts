@@ -13,7 +13,7 @@ const columnsDefault = 80;
 
 export class LinesInPlace {
   readonly #output: Output;
-  #drawn: readonly string[] = [];
+  #drawnLines: readonly string[] = [];
 
   constructor(output: Output) {
     this.#output = output;
@@ -29,20 +29,20 @@ export class LinesInPlace {
 
   /** Replaces the previously drawn lines. Writes nothing if they are unchanged. */
   draw(lines: readonly string[]): void {
-    if (lines.join('\n') === this.#drawn.join('\n')) return;
-    this.#output.write(`${this.#erased()}${lines.join('\n')}\n`);
-    this.#drawn = lines;
+    if (lines.join('\n') === this.#drawnLines.join('\n')) return;
+    this.#output.write(`${this.#eraseSequence()}${lines.join('\n')}\n`);
+    this.#drawnLines = lines;
   }
 
   /** Prints a permanent line above the lines that are drawn next. */
-  say(line: string): void {
-    this.#output.write(`${this.#erased()}${line}\n`);
-    this.#drawn = [];
+  printLine(line: string): void {
+    this.#output.write(`${this.#eraseSequence()}${line}\n`);
+    this.#drawnLines = [];
   }
 
   /** Returns the escape sequence that erases the drawn lines. */
-  #erased(): string {
-    const height = this.#drawn.length;
+  #eraseSequence(): string {
+    const height = this.#drawnLines.length;
     return height === 0 ? '\r' : `\r\u001B[${height}A\u001B[J`;
   }
 }

@@ -5,14 +5,14 @@ import process from 'node:process';
 import { LinesInPlace } from './linesInPlace.js';
 
 /** Without a terminal, consecutive lines that differ only in their numbers are printed once. */
-export function progressLines(): (text: string) => void {
+export function createProgressPrinter(): (text: string) => void {
   const { stdout } = process;
-  const place = stdout.isTTY ? new LinesInPlace(stdout) : undefined;
-  let last = '';
+  const liveLines = stdout.isTTY ? new LinesInPlace(stdout) : undefined;
+  let lastStage = '';
   return (text) => {
-    if (place !== undefined) return place.draw([text.slice(0, place.width)]);
-    const what = text.replaceAll(/[\d.,]+/gu, '');
-    if (what !== last) console.log(text);
-    last = what;
+    if (liveLines !== undefined) return liveLines.draw([text.slice(0, liveLines.width)]);
+    const stage = text.replaceAll(/[\d.,]+/gu, '');
+    if (stage !== lastStage) console.log(text);
+    lastStage = stage;
   };
 }

@@ -1,17 +1,17 @@
 /** Terminal lines that are redrawn in place after changes, at a limited rate. */
 import { LinesInPlace, type Output } from './linesInPlace.js';
 
-const redrawMs = 250;
+const redrawIntervalMs = 250;
 
 export class Redrawn {
-  readonly #place: LinesInPlace;
-  readonly #linesFor: (width: number) => readonly string[];
+  readonly #lines: LinesInPlace;
+  readonly #render: (width: number) => readonly string[];
   #timer: NodeJS.Timeout | undefined;
 
   /** `render` returns the lines for a given width. If it returns none, nothing is drawn. */
-  constructor(output: Output, linesFor: (width: number) => readonly string[]) {
-    this.#place = new LinesInPlace(output);
-    this.#linesFor = linesFor;
+  constructor(output: Output, render: (width: number) => readonly string[]) {
+    this.#lines = new LinesInPlace(output);
+    this.#render = render;
   }
 
   /** Schedules a redraw. */
@@ -19,12 +19,12 @@ export class Redrawn {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
       this.#draw();
-    }, redrawMs);
+    }, redrawIntervalMs);
   }
 
   /** Prints a permanent line above the redrawn ones. */
   say(line: string): void {
-    this.#place.say(line);
+    this.#lines.printLine(line);
     this.#draw();
   }
 
@@ -35,7 +35,7 @@ export class Redrawn {
   }
 
   #draw(): void {
-    const lines = this.#linesFor(this.#place.width);
-    if (lines.length > 0) this.#place.draw(lines);
+    const lines = this.#render(this.#lines.width);
+    if (lines.length > 0) this.#lines.draw(lines);
   }
 }

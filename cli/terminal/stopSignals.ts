@@ -1,18 +1,18 @@
 /** Turns the termination signals into an AbortSignal, so that a command can stop cleanly. */
 import process from 'node:process';
 
-const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const signalNames = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
  * Handles SIGINT, SIGTERM and SIGHUP until it is disposed. Meanwhile they do not terminate the
  * process.
  */
 export class StopSignals {
-  readonly #heard = (): void => this.#controller.abort();
+  readonly #onSignal = (): void => this.#controller.abort();
   readonly #controller = new AbortController();
 
   constructor() {
-    for (const name of names) process.on(name, this.#heard);
+    for (const name of signalNames) process.on(name, this.#onSignal);
   }
 
   /** Aborts on the first signal. */
@@ -21,6 +21,6 @@ export class StopSignals {
   }
 
   forget(): void {
-    for (const name of names) process.off(name, this.#heard);
+    for (const name of signalNames) process.off(name, this.#onSignal);
   }
 }

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { wrapped } from './wrapped.js';
+import { wrapText } from './wrapped.js';
 
 it('breaks between words, and indents the following lines', () => {
-  expect(wrapped('- one two three four', '  ', 9)).toEqual(['- one two', '  three', '  four']);
-  expect(wrapped('short')).toEqual(['short']);
+  expect(wrapText('- one two three four', '  ', 9)).toEqual(['- one two', '  three', '  four']);
+  expect(wrapText('short')).toEqual(['short']);
 });
 
 it('does not split a word that is longer than a line', () => {
-  expect(wrapped('a 0123456789 b', '', 5)).toEqual(['a', '0123456789', 'b']);
+  expect(wrapText('a 0123456789 b', '', 5)).toEqual(['a', '0123456789', 'b']);
 });

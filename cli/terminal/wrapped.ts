@@ -1,10 +1,10 @@
 /** Wraps text to the width of a terminal. */
 
 /** 80 columns minus the last, in which some terminals wrap. */
-const usualWidth = 79;
+const defaultWidth = 79;
 
 /** Wraps `text` at spaces. All lines but the first start with `indent`. */
-export function wrapped(text: string, indent = '', width = usualWidth): string[] {
+export function wrapText(text: string, indent = '', width = defaultWidth): string[] {
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(' ')) {

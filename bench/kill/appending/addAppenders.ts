@@ -1,19 +1,19 @@
 /** Creates the workers of a run, each with its own client. */
 import { draw } from '../../../sim/chance.js';
-import { killPurposes } from '../killPurposes.js';
+import { randomStreams } from '../killPurposes.js';
 import { ClerkAppender } from './clerkAppender.js';
 import { EtcdAppender } from './etcdAppender.js';
 import { RedisAppender } from './redisAppender.js';
-import type { RovingOptions } from './rovingAppender.js';
+import type { FailoverOptions } from './rovingAppender.js';
 import type { Workers } from './workers.js';
 
-const redisWorkers = 64;
-const clerkWorkers = 16;
+const redisWorkerCount = 64;
+const clerkWorkerCount = 16;
 /** Half of the workers give up on a silent server early; the others wait for its response. */
-const answerMsMaxes = [1_000, 10_000];
+const responseTimeoutsMs = [1_000, 10_000];
 
 /** The addresses of the cluster under test. */
-export interface AppendingSite {
+export interface ClusterEndpoints {
   /** The cluster name and the Raft addresses, for native clients. */
   readonly name: string;
   readonly addresses: readonly string[];
@@ -22,39 +22,39 @@ export interface AppendingSite {
 }
 
 /** Starts the ioredis and Clerk workers, and returns their description. */
-export function addAppenders(workers: Workers, cluster: AppendingSite, seed: number): string {
-  for (let worker = 0; worker < redisWorkers; worker++) {
-    const options = rovingOptions(cluster, seed, worker);
+export function addAppenders(workers: Workers, cluster: ClusterEndpoints, seed: number): string {
+  for (let worker = 0; worker < redisWorkerCount; worker++) {
+    const options = failoverOptions(cluster, seed, worker);
     workers.add(`r${worker}`, new RedisAppender(options));
   }
-  for (let worker = 0; worker < clerkWorkers; worker++) {
+  for (let worker = 0; worker < clerkWorkerCount; worker++) {
     workers.add(`c${worker}`, new ClerkAppender(cluster.name, cluster.addresses));
   }
-  return `${redisWorkers} connections of ioredis and ${clerkWorkers} clerks append`;
+  return `${redisWorkerCount} connections of ioredis and ${clerkWorkerCount} clerks append`;
 }
 
 /** Starts the same number of workers against etcd, with the timeouts of the ioredis workers. */
 export function addEtcdAppenders(
   workers: Workers,
-  cluster: Pick<AppendingSite, 'memberPorts'>,
+  cluster: Pick<ClusterEndpoints, 'memberPorts'>,
   seed: number,
 ): string {
-  const count = redisWorkers + clerkWorkers;
+  const count = redisWorkerCount + clerkWorkerCount;
   for (let worker = 0; worker < count; worker++) {
-    workers.add(`e${worker}`, new EtcdAppender(rovingOptions(cluster, seed, worker)));
+    workers.add(`e${worker}`, new EtcdAppender(failoverOptions(cluster, seed, worker)));
   }
   return `${count} connections write to etcd`;
 }
 
-function rovingOptions(
-  cluster: Pick<AppendingSite, 'memberPorts'>,
+function failoverOptions(
+  cluster: Pick<ClusterEndpoints, 'memberPorts'>,
   seed: number,
   worker: number,
-): RovingOptions {
+): FailoverOptions {
   let attempts = 0;
   return {
     ports: () => cluster.memberPorts,
-    choose: (below) => draw(seed, killPurposes.server, worker, attempts++) % below,
-    answerMsMax: answerMsMaxes[worker % answerMsMaxes.length]!,
+    choose: (count) => draw(seed, randomStreams.server, worker, attempts++) % count,
+    responseTimeoutMs: responseTimeoutsMs[worker % responseTimeoutsMs.length]!,
   };
 }

@@ -7,7 +7,7 @@
  * The outcome of an append. *Done*: applied exactly once; `length` is the value's new length, if
  * the client reports it. *Not done*: never takes effect. *Unknown*: takes effect at most once.
  */
-export type Outcome =
+export type AppendOutcome =
   | { readonly type: 'done'; readonly length?: number }
   | { readonly type: 'notDone' | 'unknown'; readonly reason: string };
 
@@ -16,7 +16,7 @@ export interface Appender {
   /** Resolves with true when an append can be sent, or with false once the appender is closed. */
   whenReady(): Promise<boolean>;
   /** Appends `text` to the value of `key`. Always resolves. */
-  append(key: string, text: string): Promise<Outcome>;
+  append(key: string, text: string): Promise<AppendOutcome>;
   /** An append in flight ends as *unknown*. */
   close(): void;
 }

@@ -9,7 +9,7 @@ import { systemClock } from '../../../actors/time/clock.js';
 import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import { Clerk, KvError } from '../../../services/kv/clerk.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';
-import type { Appender, Outcome } from './appender.js';
+import type { Appender, AppendOutcome } from './appender.js';
 
 export class ClerkAppender implements Appender {
   readonly #port: TcpClientPort;
@@ -32,7 +32,7 @@ export class ClerkAppender implements Appender {
     return Promise.resolve(!this.#isClosed);
   }
 
-  async append(key: string, text: string): Promise<Outcome> {
+  async append(key: string, text: string): Promise<AppendOutcome> {
     try {
       await this.#clerk.append(key, text);
       return { type: 'done' };

@@ -15,7 +15,7 @@ afterEach(() => {
   for (const server of servers.splice(0)) server.close();
 });
 
-async function appenderTo(behaviour: Behaviour, answerMsMax = 5_000): Promise<EtcdAppender> {
+async function appenderTo(behaviour: Behaviour, responseTimeoutMs = 5_000): Promise<EtcdAppender> {
   const server = createServer();
   servers.push(server);
   server.on('session', (session) => sessions.push(session));
@@ -33,7 +33,7 @@ async function appenderTo(behaviour: Behaviour, answerMsMax = 5_000): Promise<Et
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as { port: number };
-  const appender = new EtcdAppender({ ports: () => [port], choose: () => 0, answerMsMax });
+  const appender = new EtcdAppender({ ports: () => [port], choose: () => 0, responseTimeoutMs });
   appenders.push(appender);
   expect(await appender.whenReady()).toBe(true);
   return appender;

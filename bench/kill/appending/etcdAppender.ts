@@ -1,25 +1,28 @@
 /** Puts the kill test's load on etcd. Only the times of the acknowledgements are evaluated. */
 import { EtcdClient } from '../cases/etcdClient.js';
 import {
-  type Connection,
-  connectMsMax,
-  RovingAppender,
-  type RovingOptions,
+  type AppendConnection,
+  connectTimeoutMs,
+  FailoverAppender,
+  type FailoverOptions,
 } from './rovingAppender.js';
 
 /** etcd has no append, so each tag overwrites the previous one. */
-export class EtcdAppender extends RovingAppender {
-  constructor(options: RovingOptions) {
+export class EtcdAppender extends FailoverAppender {
+  constructor(options: FailoverOptions) {
     super(connectEtcd, options);
   }
 }
 
-async function connectEtcd(port: number, answerMsMax: number): Promise<Connection | undefined> {
-  const client = await EtcdClient.connect(port, connectMsMax).catch(() => undefined);
+async function connectEtcd(
+  port: number,
+  responseTimeoutMs: number,
+): Promise<AppendConnection | undefined> {
+  const client = await EtcdClient.connect(port, connectTimeoutMs).catch(() => undefined);
   return (
     client && {
       append: (key, text) =>
-        client.put(key, text, answerMsMax).then(
+        client.put(key, text, responseTimeoutMs).then(
           () => ({ type: 'done' }),
           ({ message }: Error) => ({ type: 'unknown', reason: message }),
         ),

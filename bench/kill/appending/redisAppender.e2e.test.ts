@@ -22,7 +22,7 @@ afterEach(() => {
  * Starts a fake server with this reaction to APPEND. Returns its port and a count of the appends
  * received.
  */
-async function serve(behaviour: Behaviour) {
+async function fakeServer(behaviour: Behaviour) {
   let appends = 0;
   const server = createServer((socket) => {
     sockets.push(socket);
@@ -32,7 +32,7 @@ async function serve(behaviour: Behaviour) {
       if (behaviour === 'is silent') return;
       const isAppend = /append/iu.test(text);
       if (isAppend) appends++;
-      if (!isAppend) socket.write(plainAnswers(text));
+      if (!isAppend) socket.write(handshakeReplies(text));
       else if (behaviour === 'answers') socket.write(':12\r\n');
       else if (behaviour === 'refuses') socket.write('-CLUSTERDOWN nothing was done\r\n');
       else if (behaviour === 'hangs up') socket.destroy();
@@ -45,21 +45,21 @@ async function serve(behaviour: Behaviour) {
 }
 
 /** Returns +OK for each handshake command in `text`. */
-function plainAnswers(text: string): string {
+function handshakeReplies(text: string): string {
   return (text.match(/^\*\d+\r$/gmu) ?? []).map(() => '+OK\r\n').join('');
 }
 
 /** Tries the ports round-robin, unless `choose` is given. */
 function appenderTo(
   ports: readonly number[],
-  answerMsMax = 5_000,
+  responseTimeoutMs = 5_000,
   choose?: () => number,
 ): RedisAppender {
   let attempts = 0;
   const appender = new RedisAppender({
     ports: () => ports,
-    choose: choose ?? ((below) => attempts++ % below),
-    answerMsMax,
+    choose: choose ?? ((count) => attempts++ % count),
+    responseTimeoutMs,
   });
   appenders.push(appender);
   return appender;
@@ -67,14 +67,14 @@ function appenderTo(
 
 describe('an append through ioredis', () => {
   it('is done, and reports the new length of the value', async () => {
-    const { port } = await serve('answers');
+    const { port } = await fakeServer('answers');
     const appender = appenderTo([port]);
     expect(await appender.whenReady()).toBe(true);
     expect(await appender.append('k', 'tag;')).toEqual({ type: 'done', length: 12 });
   });
 
   it('is not done if the server replies with an error', async () => {
-    const { port } = await serve('refuses');
+    const { port } = await fakeServer('refuses');
     const appender = appenderTo([port]);
     await appender.whenReady();
     const reason = 'CLUSTERDOWN nothing was done';
@@ -82,18 +82,18 @@ describe('an append through ioredis', () => {
   });
 
   it('is unknown if the server disconnects, and is not resent', async () => {
-    const [lost, next] = [await serve('hangs up'), await serve('answers')];
-    const choose = () => Math.min(lost.appends(), 1);
-    const appender = appenderTo([lost.port, next.port], 5_000, choose);
+    const [disconnecting, next] = [await fakeServer('hangs up'), await fakeServer('answers')];
+    const choose = () => Math.min(disconnecting.appends(), 1);
+    const appender = appenderTo([disconnecting.port, next.port], 5_000, choose);
     await appender.whenReady();
     expect(await appender.append('k', 'tag;')).toMatchObject({ type: 'unknown' });
     expect(await appender.whenReady()).toBe(true);
     expect(await appender.append('k', 'other;')).toMatchObject({ type: 'done' });
-    expect([lost.appends(), next.appends()]).toEqual([1, 1]);
+    expect([disconnecting.appends(), next.appends()]).toEqual([1, 1]);
   });
 
   it('is unknown if the response times out', async () => {
-    const { port } = await serve('is silent after connecting');
+    const { port } = await fakeServer('is silent after connecting');
     const appender = appenderTo([port], 50);
     await appender.whenReady();
     expect(await appender.append('k', 'tag;')).toMatchObject({ type: 'unknown' });
@@ -101,7 +101,7 @@ describe('an append through ioredis', () => {
 
   it('fails over if a server is down, or accepts connections but stays silent', async () => {
     const [down] = await freePorts(1);
-    const [stopped, up] = [await serve('is silent'), await serve('answers')];
+    const [stopped, up] = [await fakeServer('is silent'), await fakeServer('answers')];
     const appender = appenderTo([down!, stopped.port, up.port]);
     expect(await appender.whenReady()).toBe(true);
     expect(await appender.append('k', 'tag;')).toMatchObject({ type: 'done' });

@@ -3,67 +3,70 @@
  * and the next one goes to whichever server answers.
  */
 import { sleep } from '../../../cli/polling.js';
-import type { Appender, Outcome } from './appender.js';
+import type { Appender, AppendOutcome } from './appender.js';
 
 /** Timeout for connecting, including the protocol handshake. */
-export const connectMsMax = 200;
+export const connectTimeoutMs = 200;
 /** Delay before the next server is tried. */
-const retryMs = 10;
+const retryDelayMs = 10;
 
 /** An open connection to one server. */
-export interface Connection {
+export interface AppendConnection {
   /** Always resolves. */
-  append(key: string, text: string): Promise<Outcome>;
+  append(key: string, text: string): Promise<AppendOutcome>;
   close(): void;
 }
 
-export interface RovingOptions {
+export interface FailoverOptions {
   /** Returns the client ports of the current members. */
   readonly ports: () => readonly number[];
   /** Returns the index of the next server to try, below `count`. */
-  readonly choose: (below: number) => number;
+  readonly choose: (count: number) => number;
   /** After this time, the append's outcome is *unknown* and the connection is closed. */
-  readonly answerMsMax: number;
+  readonly responseTimeoutMs: number;
 }
 
 /** Connects to `port`. Returns undefined on failure or after `connectTimeoutMs`. */
-export type Connect = (port: number, answerMsMax: number) => Promise<Connection | undefined>;
+export type Connect = (
+  port: number,
+  responseTimeoutMs: number,
+) => Promise<AppendConnection | undefined>;
 
-export class RovingAppender implements Appender {
+export class FailoverAppender implements Appender {
   readonly #connect: Connect;
-  readonly #options: RovingOptions;
-  #connection: Connection | undefined;
+  readonly #options: FailoverOptions;
+  #connection: AppendConnection | undefined;
   #isClosed = false;
 
-  constructor(connect: Connect, options: RovingOptions) {
+  constructor(connect: Connect, options: FailoverOptions) {
     this.#connect = connect;
     this.#options = options;
   }
 
   async whenReady(): Promise<boolean> {
-    const { choose, answerMsMax } = this.#options;
+    const { choose, responseTimeoutMs } = this.#options;
     while (!this.#isClosed && this.#connection === undefined) {
       const ports = this.#options.ports();
-      this.#connection = await this.#connect(ports[choose(ports.length)]!, answerMsMax);
-      if (this.#connection === undefined) await sleep(retryMs);
+      this.#connection = await this.#connect(ports[choose(ports.length)]!, responseTimeoutMs);
+      if (this.#connection === undefined) await sleep(retryDelayMs);
     }
-    if (this.#isClosed) this.#leave();
+    if (this.#isClosed) this.#disconnect();
     return !this.#isClosed;
   }
 
-  async append(key: string, text: string): Promise<Outcome> {
+  async append(key: string, text: string): Promise<AppendOutcome> {
     if (this.#connection === undefined) return { type: 'notDone', reason: 'not connected' };
     const outcome = await this.#connection.append(key, text);
-    if (outcome.type !== 'done') this.#leave();
+    if (outcome.type !== 'done') this.#disconnect();
     return outcome;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#leave();
+    this.#disconnect();
   }
 
-  #leave(): void {
+  #disconnect(): void {
     this.#connection?.close();
     this.#connection = undefined;
   }

@@ -2,20 +2,23 @@
 
 import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/chance.js';
-import type { History } from '../history.js';
-import { killPurposes } from '../killPurposes.js';
+import type { AppendHistory } from '../history.js';
+import { randomStreams } from '../killPurposes.js';
 import type { Appender } from './appender.js';
 
-export const keyCount = 16;
+export const tagKeyCount = 16;
 
 /** How long `stop` waits for appends in flight. */
-const patienceMs = 15_000;
+const drainTimeoutMs = 15_000;
 
 /** The keys to which tags are appended. */
-export const keys: readonly string[] = Array.from({ length: keyCount }, (_, i) => `tags:${i}`);
+export const tagKeys: readonly string[] = Array.from(
+  { length: tagKeyCount },
+  (_, i) => `tags:${i}`,
+);
 
 export interface WorkersOptions {
-  readonly history: History;
+  readonly history: AppendHistory;
   /** Seeds the choice of key for each tag. */
   readonly seed: number;
   /** Delay between a response and the worker's next append. */
@@ -25,7 +28,7 @@ export interface WorkersOptions {
 export class Workers {
   readonly #options: WorkersOptions;
   readonly #appenders = new Map<string, Appender>();
-  readonly #working: Promise<void>[] = [];
+  readonly #loops: Promise<void>[] = [];
   #isStopped = false;
 
   constructor(options: WorkersOptions) {
@@ -39,23 +42,23 @@ export class Workers {
   /** Starts a worker. `name` must be unique, because it prefixes the worker's tags. */
   add(name: string, appender: Appender): void {
     this.#appenders.set(name, appender);
-    this.#working.push(this.#work(name, this.#working.length, appender));
+    this.#loops.push(this.#appendRepeatedly(name, this.#loops.length, appender));
   }
 
   /** Waits for the appends in flight, up to a timeout, and closes all connections. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    const ended = Promise.all(this.#working);
-    await Promise.race([ended, sleep(patienceMs)]);
+    const ended = Promise.all(this.#loops);
+    await Promise.race([ended, sleep(drainTimeoutMs)]);
     for (const appender of this.#appenders.values()) appender.close();
     await ended;
   }
 
-  async #work(name: string, number: number, appender: Appender): Promise<void> {
+  async #appendRepeatedly(name: string, workerIndex: number, appender: Appender): Promise<void> {
     const { history, seed, pauseMs } = this.#options;
     for (let count = 0; !this.#isStopped && (await appender.whenReady()); count++) {
-      const drawn = draw(seed, killPurposes.key, number, count);
-      const sent = history.send(name, keys[drawn % keyCount]!);
+      const random = draw(seed, randomStreams.key, workerIndex, count);
+      const sent = history.send(name, tagKeys[random % tagKeyCount]!);
       history.settle(sent, await appender.append(sent.key, sent.tag));
       if (pauseMs > 0) await sleep(pauseMs);
     }

@@ -20,8 +20,17 @@ describe('a big value', () => {
   });
 
   it('must be acknowledged at least once', () => {
-    const none: BigKey = { key: 'big:1', sent: 1, acknowledged: 0, unknown: new Set([1]) };
-    expect(verifyBigKeys([none], new Map())).toEqual(['no big value was acknowledged']);
-    expect(verifyBigKeys([none, bigKey], new Map([['big:0', bigValue('big:0', 3)]]))).toEqual([]);
+    const unacknowledgedKey: BigKey = {
+      key: 'big:1',
+      sent: 1,
+      acknowledged: 0,
+      unknown: new Set([1]),
+    };
+    expect(verifyBigKeys([unacknowledgedKey], new Map())).toEqual([
+      'no big value was acknowledged',
+    ]);
+    expect(
+      verifyBigKeys([unacknowledgedKey, bigKey], new Map([['big:0', bigValue('big:0', 3)]])),
+    ).toEqual([]);
   });
 });

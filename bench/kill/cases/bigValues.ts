@@ -3,16 +3,16 @@
  * request them there and never read the responses.
  */
 import { sleep } from '../../../cli/polling.js';
-import { numberOf } from '../killableServers.js';
-import type { Beside, BesideSite } from './killCase.js';
+import { serverIndexOf } from '../killableServers.js';
+import type { BackgroundContext, BackgroundLoad } from './killCase.js';
 
 const valueBytes = 4 * 2 ** 20;
 const writerCount = 2;
 const slowReaderCount = 4;
 /** GETs per slow reader; their responses exceed what a server may buffer for one client. */
-const ignoredCount = 8;
+const unreadResponseCount = 8;
 /** How long a slow reader stays connected before a new one replaces it. */
-const ignoringMs = 5_000;
+const slowReaderLifetimeMs = 5_000;
 /** Delay between a writer's values, and after any failure. */
 const pauseMs = 1_000;
 
@@ -27,58 +27,65 @@ export interface BigKey {
   readonly unknown: Set<number>;
 }
 
-export async function bigValues(site: BesideSite): Promise<Beside> {
+export async function startBigValues(context: BackgroundContext): Promise<BackgroundLoad> {
   const bigKeys = Array.from(
     { length: writerCount },
     (_, i): BigKey => ({ key: `big:${i}`, sent: 0, acknowledged: 0, unknown: new Set() }),
   );
   const keys = bigKeys.map(({ key }) => key);
   let isStopped = false;
-  const again = async (act: (port: number) => Promise<void>): Promise<void> => {
+  const repeatOnFollower = async (action: (port: number) => Promise<void>): Promise<void> => {
     while (!isStopped) {
-      await followerPort(site)
-        .then(act)
+      await followerPort(context)
+        .then(action)
         .catch(() => {});
       await sleep(pauseMs);
     }
   };
-  const ignore = async (port: number): Promise<void> => {
-    const asked = Array.from({ length: ignoredCount }, (_, i) => keys[i % keys.length]!);
-    const reader = await site.client.ignoreAnswers(port, asked);
-    for (let ms = 0; ms < ignoringMs && !isStopped; ms += pauseMs) await sleep(pauseMs);
+  const runSlowReader = async (port: number): Promise<void> => {
+    const requestedKeys = Array.from(
+      { length: unreadResponseCount },
+      (_, i) => keys[i % keys.length]!,
+    );
+    const reader = await context.client.openSlowReader(port, requestedKeys);
+    for (let ms = 0; ms < slowReaderLifetimeMs && !isStopped; ms += pauseMs) await sleep(pauseMs);
     reader.close();
   };
-  const working = [
-    ...bigKeys.map((bigKey) => again((port) => writeNext(site, port, bigKey))),
-    ...Array.from({ length: slowReaderCount }, () => again(ignore)),
+  const loops = [
+    ...bigKeys.map((bigKey) => repeatOnFollower((port) => writeNext(context, port, bigKey))),
+    ...Array.from({ length: slowReaderCount }, () => repeatOnFollower(runSlowReader)),
   ];
   return {
     keys,
     async stop() {
       isStopped = true;
-      await Promise.all(working);
+      await Promise.all(loops);
     },
     verify: (values) => verifyBigKeys(bigKeys, values),
   };
 }
 
-async function followerPort({ cluster }: BesideSite): Promise<number> {
-  const [follower] = cluster.others(numberOf((await cluster.leader()).id));
+async function followerPort({ cluster }: BackgroundContext): Promise<number> {
+  const [follower] = cluster.others(serverIndexOf((await cluster.leader()).id));
   return cluster.clientPorts[follower!]!;
 }
 
-async function writeNext({ client }: BesideSite, port: number, bigKey: BigKey): Promise<void> {
-  const number = ++bigKey.sent;
-  bigKey.unknown.add(number);
-  await client.set(port, bigKey.key, bigValue(bigKey.key, number));
-  bigKey.unknown.delete(number);
-  bigKey.acknowledged = number;
+async function writeNext(
+  { client }: BackgroundContext,
+  port: number,
+  bigKey: BigKey,
+): Promise<void> {
+  const writeNumber = ++bigKey.sent;
+  bigKey.unknown.add(writeNumber);
+  await client.set(port, bigKey.key, bigValue(bigKey.key, writeNumber));
+  bigKey.unknown.delete(writeNumber);
+  bigKey.acknowledged = writeNumber;
 }
 
 /** Returns the value of the write with this number; 0 is the empty initial value. */
-export function bigValue(key: string, number: number): string {
-  if (number === 0) return '';
-  return `${key}.${number};`.padEnd(valueBytes, 'x');
+export function bigValue(key: string, writeNumber: number): string {
+  if (writeNumber === 0) return '';
+  return `${key}.${writeNumber};`.padEnd(valueBytes, 'x');
 }
 
 /**
@@ -95,7 +102,7 @@ export function verifyBigKeys(
   return bigKeys.flatMap(({ key, acknowledged, unknown }) => {
     const allowed = [acknowledged, ...unknown];
     const value = values.get(key) ?? '';
-    if (allowed.some((number) => value === bigValue(key, number))) return [];
+    if (allowed.some((writeNumber) => value === bigValue(key, writeNumber))) return [];
     return [
       `acknowledged big values are present: violated: ${key} has ${value.length} ` +
         `characters starting with ${JSON.stringify(value.slice(0, 20))}; expected write ` +

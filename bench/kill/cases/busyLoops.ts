@@ -3,13 +3,13 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { spawnLogged } from '../../benchProcess.js';
-import type { Beside, BesideSite } from './killCase.js';
+import type { BackgroundContext, BackgroundLoad } from './killCase.js';
 
 /** Creates CPU contention with one spinning process per core. */
-export async function busyLoops({ folder }: BesideSite): Promise<Beside> {
+export async function startBusyLoops({ folder }: BackgroundContext): Promise<BackgroundLoad> {
   const loops = Array.from({ length: availableParallelism() }, (_, i) => {
-    const words = ['--eval', 'for (;;);'];
-    return spawnLogged([process.execPath, ...words], join(folder, `loop${i}.log`));
+    const args = ['--eval', 'for (;;);'];
+    return spawnLogged([process.execPath, ...args], join(folder, `loop${i}.log`));
   });
   return {
     keys: [],

@@ -2,96 +2,108 @@
 import { mkdirSync } from 'node:fs';
 import { EtcdCluster, etcdVersion } from '../../cluster/etcdServers.js';
 import { addAppenders, addEtcdAppenders } from '../appending/addAppenders.js';
-import { keys, type Workers } from '../appending/workers.js';
-import { whileFounded } from '../killableServers.js';
-import { KillCluster } from '../killCluster.js';
+import { tagKeys, type Workers } from '../appending/workers.js';
+import { withCluster } from '../killableServers.js';
+import { RaftchartCluster } from '../killCluster.js';
 import { takeReadings } from '../readings.js';
-import { type Print, type Trial, type TrialOptions, trial } from '../trial.js';
+import { type Print, runTrial, type TrialOptions, type TrialResult } from '../trial.js';
 import { type Reading, verifyReadings } from '../verifyReadings.js';
 import { interruptionLines, interruptionsOf, verifyInterruptions } from './interruptions.js';
-import type { Beside, BesideSite, EtcdShare, KillCase } from './killCase.js';
+import type { BackgroundContext, BackgroundLoad, EtcdSetup, KillCase } from './killCase.js';
 import { etcdClient, redisClient } from './systemClients.js';
 
-interface OwnTrial extends Trial {
+interface RaftchartResult extends TrialResult {
   /** A line for each violated data guarantee. */
-  readonly broken: readonly string[];
+  readonly violations: readonly string[];
 }
 
 /** Returns a line for each violated guarantee. Data and logs go under `folder`. */
-export async function caseRun(
+export async function runCase(
   killCase: KillCase,
   options: TrialOptions,
   folder: string,
   print: Print,
 ): Promise<readonly string[]> {
   mkdirSync(folder);
-  print(killCase.what);
-  const { broken, ...own } = await ownTrial(killCase, options, folder, print);
-  const ownGaps = interruptionsOf(own);
-  const share = killCase.etcd();
-  const etcd = await etcdTrial(killCase, share, options, folder, print).catch(
+  print(killCase.description);
+  const { violations, ...raftchartResult } = await runRaftchartTrial(
+    killCase,
+    options,
+    folder,
+    print,
+  );
+  const raftchartGaps = interruptionsOf(raftchartResult);
+  const etcdSetup = killCase.etcd();
+  const etcd = await runEtcdTrial(killCase, etcdSetup, options, folder, print).catch(
     ({ message }: Error) => message,
   );
   const etcdGaps = typeof etcd === 'string' ? undefined : interruptionsOf(etcd);
-  for (const line of ['', ...interruptionLines(ownGaps, etcdGaps)]) print(line);
+  for (const line of ['', ...interruptionLines(raftchartGaps, etcdGaps)]) print(line);
   if (typeof etcd === 'string') print(`No comparison: ${etcd}`);
-  else if (share.without !== undefined) print(`etcd ran without this condition: ${share.without}`);
-  if (etcdGaps === undefined || share.isUnfair) return broken;
-  return [...broken, ...verifyInterruptions(ownGaps, etcdGaps)];
+  else if (etcdSetup.unsupportedReason !== undefined)
+    print(`etcd ran without this condition: ${etcdSetup.unsupportedReason}`);
+  if (etcdGaps === undefined || etcdSetup.isUnfair) return violations;
+  return [...violations, ...verifyInterruptions(raftchartGaps, etcdGaps)];
 }
 
-async function ownTrial(
-  { preload, beside }: KillCase,
+async function runRaftchartTrial(
+  { preload, startBackground: beside }: KillCase,
   options: TrialOptions,
   folder: string,
   print: Print,
-): Promise<OwnTrial> {
-  const preloading = preload === undefined ? [] : [`--import=${preload.href}`];
-  const cluster = await KillCluster.create(folder, preloading);
-  return whileFounded(cluster, async () => {
-    const going = await beside?.({ cluster, client: redisClient, folder });
-    const append = (workers: Workers) => addAppenders(workers, cluster, options.seed);
-    const played = await whileGoing(going, () => trial(cluster, append, options, print));
-    const readings = await takeReadings(cluster, [...keys, ...(going?.keys ?? [])]);
-    const verifyBeside = ({ by, values }: Reading) =>
-      going?.verify(values).map((line) => `${by}: ${line}`) ?? [];
-    const broken = [
-      ...verifyReadings(played.history.sent, readings.map(tagsOnly)),
-      ...readings.flatMap(verifyBeside),
+): Promise<RaftchartResult> {
+  const nodeArgs = preload === undefined ? [] : [`--import=${preload.href}`];
+  const cluster = await RaftchartCluster.create(folder, nodeArgs);
+  return withCluster(cluster, async () => {
+    const background = await beside?.({ cluster, client: redisClient, folder });
+    const startWorkers = (workers: Workers) => addAppenders(workers, cluster, options.seed);
+    const result = await withBackgroundLoad(background, () =>
+      runTrial(cluster, startWorkers, options, print),
+    );
+    const readings = await takeReadings(cluster, [...tagKeys, ...(background?.keys ?? [])]);
+    const verifyBackground = ({ source: by, values }: Reading) =>
+      background?.verify(values).map((line) => `${by}: ${line}`) ?? [];
+    const violations = [
+      ...verifyReadings(result.history.sent, readings.map(tagsOnly)),
+      ...readings.flatMap(verifyBackground),
     ];
-    return { ...played, broken };
+    return { ...result, violations };
   });
 }
 
 /** Runs the trial, then stops the background load. */
-async function whileGoing(going: Beside | undefined, play: () => Promise<Trial>): Promise<Trial> {
+async function withBackgroundLoad(
+  background: BackgroundLoad | undefined,
+  run: () => Promise<TrialResult>,
+): Promise<TrialResult> {
   try {
-    return await play();
+    return await run();
   } finally {
-    await going?.stop();
+    await background?.stop();
   }
 }
 
 /** Drops the keys of the background load from a reading. */
-function tagsOnly({ by, values }: Reading): Reading {
-  return { by, values: new Map([...values].filter(([key]) => keys.includes(key))) };
+function tagsOnly({ source: by, values }: Reading): Reading {
+  return { source: by, values: new Map([...values].filter(([key]) => tagKeys.includes(key))) };
 }
 
-async function etcdTrial(
-  { beside }: KillCase,
-  share: EtcdShare,
+async function runEtcdTrial(
+  { startBackground: beside }: KillCase,
+  etcdSetup: EtcdSetup,
   options: TrialOptions,
   folder: string,
   print: Print,
-): Promise<Trial> {
+): Promise<TrialResult> {
   if (etcdVersion() === undefined) {
     throw new Error('etcd is not installed (Debian: apt-get install etcd-server)');
   }
-  const cluster = await EtcdCluster.create(folder, share);
-  return whileFounded(cluster, async () => {
-    const site: BesideSite = { cluster, client: etcdClient, folder };
-    const going = share.without === undefined ? await beside?.(site) : undefined;
-    const append = (workers: Workers) => addEtcdAppenders(workers, cluster, options.seed);
-    return whileGoing(going, () => trial(cluster, append, options, print));
+  const cluster = await EtcdCluster.create(folder, etcdSetup);
+  return withCluster(cluster, async () => {
+    const context: BackgroundContext = { cluster, client: etcdClient, folder };
+    const background =
+      etcdSetup.unsupportedReason === undefined ? await beside?.(context) : undefined;
+    const startWorkers = (workers: Workers) => addEtcdAppenders(workers, cluster, options.seed);
+    return withBackgroundLoad(background, () => runTrial(cluster, startWorkers, options, print));
   });
 }

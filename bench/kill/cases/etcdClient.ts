@@ -6,9 +6,9 @@ export class EtcdClient {
   readonly #session: ClientHttp2Session;
 
   /** Connects to a loopback port. Rejects if the handshake takes longer than `timeoutMs`. */
-  static async connect(port: number, msMax: number): Promise<EtcdClient> {
+  static async connect(port: number, timeoutMs: number): Promise<EtcdClient> {
     const session = connect(`http://127.0.0.1:${port}`);
-    const timer = setTimeout(() => session.destroy(new Error('connection timed out')), msMax);
+    const timer = setTimeout(() => session.destroy(new Error('connection timed out')), timeoutMs);
     try {
       await new Promise((resolve, reject) => {
         session.once('remoteSettings', resolve);
@@ -28,19 +28,19 @@ export class EtcdClient {
   }
 
   /** Resolves when the write is acknowledged. Rejects on an error or a timeout. */
-  async put(key: string, value: string, answerMsMax: number): Promise<void> {
+  async put(key: string, value: string, timeoutMs: number): Promise<void> {
     const call = this.#call('Put', putRequest(key, value));
     call.resume();
     await new Promise<void>((resolve, reject) => {
-      const timer = setTimeout(() => call.destroy(new Error('response timed out')), answerMsMax);
+      const timer = setTimeout(() => call.destroy(new Error('response timed out')), timeoutMs);
       let failure = 'the connection is closed';
-      const take = (headers: Readonly<Record<string, unknown>>): void => {
+      const readStatus = (headers: Readonly<Record<string, unknown>>): void => {
         const status = headers['grpc-status'];
         if (status !== undefined) failure = status === '0' ? '' : String(headers['grpc-message']);
       };
       // An error response has no message, and its status is in the first headers.
-      call.on('response', take);
-      call.on('trailers', take);
+      call.on('response', readStatus);
+      call.on('trailers', readStatus);
       call.on('error', ({ message }: Error) => {
         failure = message;
       });
@@ -53,7 +53,7 @@ export class EtcdClient {
   }
 
   /** Requests a value and never reads the response. */
-  askAndIgnore(key: string): void {
+  getWithoutReading(key: string): void {
     this.#call('Range', rangeRequest(key)).on('error', () => {});
   }
 

@@ -6,11 +6,17 @@ import { interruptionLines, interruptionsOf, verifyInterruptions } from './inter
  * Returns a trial with one leader kill and an acknowledgement every 10 ms, except during the gaps.
  */
 function trial(...gaps: readonly (readonly [number, number])[]) {
-  const all = Array.from({ length: 500 }, (_, i) => i * 10);
-  const acknowledgedMs = all.filter((ms) => gaps.every(([from, to]) => ms <= from || ms >= to));
+  const times = Array.from({ length: 500 }, (_, i) => i * 10);
+  const acknowledgedMs = times.filter((ms) => gaps.every(([from, to]) => ms <= from || ms >= to));
   const plan = { fault: 'kill leader', number: 1, quietMs: 0, follower: 0 } as const;
-  const noted = { before: 's1', after: 's2', stallMs: 0 };
-  const round: Round = { ...plan, ...noted, beganMs: 1_000, wholeMs: 2_000, endedMs: 4_000 };
+  const observations = { leaderBefore: 's1', leaderAfter: 's2', stallMs: 0 };
+  const round: Round = {
+    ...plan,
+    ...observations,
+    beganMs: 1_000,
+    recoveredMs: 2_000,
+    endedMs: 4_000,
+  };
   const longest = { fromMs: 0, toMs: 0 };
   return { history: { acknowledgedMs }, gaps: [{ round, longest, reported: [] }] };
 }
@@ -31,18 +37,18 @@ describe('the interruptions of a trial', () => {
 });
 
 describe('the comparison with etcd', () => {
-  const own = { afterKillMs: 300, overallMs: 900 };
+  const raftchart = { afterKillMs: 300, overallMs: 900 };
 
   it('shows both systems, or a dash if etcd did not run', () => {
-    expect(interruptionLines(own, { afterKillMs: 1_400, overallMs: 1_500 }).at(-1)).toMatch(
+    expect(interruptionLines(raftchart, { afterKillMs: 1_400, overallMs: 1_500 }).at(-1)).toMatch(
       /^overall +900 +1500$/u,
     );
-    expect(interruptionLines(own, undefined).at(-1)).toMatch(/^overall +900 +-$/u);
+    expect(interruptionLines(raftchart, undefined).at(-1)).toMatch(/^overall +900 +-$/u);
   });
 
   it('fails if raftchart takes more than twice as long', () => {
-    expect(verifyInterruptions(own, { afterKillMs: 150, overallMs: 450 })).toEqual([]);
-    expect(verifyInterruptions(own, { afterKillMs: 1_400, overallMs: 449 })).toEqual([
+    expect(verifyInterruptions(raftchart, { afterKillMs: 150, overallMs: 450 })).toEqual([]);
+    expect(verifyInterruptions(raftchart, { afterKillMs: 1_400, overallMs: 449 })).toEqual([
       expect.stringMatching(/violated overall: 900 ms, and 449 ms in etcd$/u),
     ]);
   });

@@ -1,7 +1,7 @@
 /** Compares raftchart's longest intervals without an acknowledged write with etcd's. */
 import { tableLines } from '../../table.js';
 import { gapMs, gapsWithin } from '../gaps.js';
-import type { Trial } from '../trial.js';
+import type { TrialResult } from '../trial.js';
 
 /**
  * Limit for raftchart's gap relative to etcd's. Both systems draw election timeouts from [t, 2t],
@@ -26,33 +26,44 @@ const titles: Readonly<Record<keyof Interruptions, string>> = {
 export function interruptionsOf({
   history: { acknowledgedMs },
   gaps,
-}: Pick<Trial, 'gaps'> & { readonly history: { readonly acknowledgedMs: readonly number[] } }) {
-  const afterDeaths = gaps.flatMap(({ round: { beganMs, wholeMs, endedMs } }) =>
+}: Pick<TrialResult, 'gaps'> & {
+  readonly history: { readonly acknowledgedMs: readonly number[] };
+}) {
+  const gapsAfterKills = gaps.flatMap(({ round: { beganMs, recoveredMs: wholeMs, endedMs } }) =>
     gapsWithin(acknowledgedMs, beganMs, endedMs).filter(({ fromMs }) => fromMs < wholeMs),
   );
   const firstMs = acknowledgedMs[0] ?? 0;
-  const all = gapsWithin(acknowledgedMs, firstMs, gaps.at(-1)?.round.endedMs ?? firstMs);
-  const longest = (of: typeof all) => of.reduce((ms, gap) => Math.max(ms, gapMs(gap)), 0);
-  return { afterKillMs: longest(afterDeaths), overallMs: longest(all) };
+  const allGaps = gapsWithin(acknowledgedMs, firstMs, gaps.at(-1)?.round.endedMs ?? firstMs);
+  const longest = (candidates: typeof allGaps) =>
+    candidates.reduce((ms, gap) => Math.max(ms, gapMs(gap)), 0);
+  return { afterKillMs: longest(gapsAfterKills), overallMs: longest(allGaps) };
 }
 
 /** Formats both systems side by side. etcd's column may be empty. */
-export function interruptionLines(own: Interruptions, etcd: Interruptions | undefined): string[] {
+export function interruptionLines(
+  raftchart: Interruptions,
+  etcd: Interruptions | undefined,
+): string[] {
   const rows = Object.entries(titles).map(([kind, title]) => [
     title,
-    ...[own, etcd].map((of) => of?.[kind as keyof Interruptions].toFixed(0) ?? '-'),
+    ...[raftchart, etcd].map((system) => system?.[kind as keyof Interruptions].toFixed(0) ?? '-'),
   ]);
   return tableLines(['longest time without an acknowledged write, ms', 'raftchart', 'etcd'], rows);
 }
 
 /** Returns a line for each gap that is too long relative to etcd's. */
-export function verifyInterruptions(own: Interruptions, etcd: Interruptions): readonly string[] {
+export function verifyInterruptions(
+  raftchart: Interruptions,
+  etcd: Interruptions,
+): readonly string[] {
   return Object.entries(titles).flatMap(([kind, title]) => {
-    const [ownMs, etcdMs] = [own, etcd].map((of) => of[kind as keyof Interruptions]);
-    if (ownMs! <= ratioMax * etcdMs!) return [];
+    const [raftchartMs, etcdMs] = [raftchart, etcd].map(
+      (system) => system[kind as keyof Interruptions],
+    );
+    if (raftchartMs! <= ratioMax * etcdMs!) return [];
     return [
       `gaps at most ${ratioMax} times as long as in etcd: violated ${title}: ` +
-        `${ownMs!.toFixed(0)} ms, and ${etcdMs!.toFixed(0)} ms in etcd`,
+        `${raftchartMs!.toFixed(0)} ms, and ${etcdMs!.toFixed(0)} ms in etcd`,
     ];
   });
 }

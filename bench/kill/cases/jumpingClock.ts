@@ -5,19 +5,19 @@
  */
 import { Server } from 'node:net';
 
-const everyMs = Number(new URL(import.meta.url).searchParams.get('ms'));
-const seconds = [0, 0.3, -0.3, 5, -5, 290, -290, 3_000, -3_000, 7_200, -7_200, 1, -1];
-const rightNow = Date.now;
-let jumps = process.pid;
+const jumpIntervalMs = Number(new URL(import.meta.url).searchParams.get('ms'));
+const offsetsSeconds = [0, 0.3, -0.3, 5, -5, 290, -290, 3_000, -3_000, 7_200, -7_200, 1, -1];
+const realNow = Date.now;
+let offsetIndex = process.pid;
 let offsetMs = 0;
 
-Date.now = () => rightNow() + offsetMs;
+Date.now = () => realNow() + offsetMs;
 
-const listen = Reflect.get(Server.prototype, 'listen') as (...words: unknown[]) => Server;
-Server.prototype.listen = function listenOnce(this: Server, ...words: unknown[]): Server {
+const listen = Reflect.get(Server.prototype, 'listen') as (...args: unknown[]) => Server;
+Server.prototype.listen = function listenOnce(this: Server, ...args: unknown[]): Server {
   Server.prototype.listen = listen;
   setInterval(() => {
-    offsetMs = 1_000 * seconds[jumps++ % seconds.length]!;
-  }, everyMs).unref();
-  return Reflect.apply(listen, this, words);
+    offsetMs = 1_000 * offsetsSeconds[offsetIndex++ % offsetsSeconds.length]!;
+  }, jumpIntervalMs).unref();
+  return Reflect.apply(listen, this, args);
 };

@@ -2,28 +2,28 @@
  * Defines a case: an adverse condition under which the leaders of raftchart and etcd are killed.
  */
 import type { EtcdOptions } from '../../cluster/etcdServers.js';
-import type { KillableServers } from '../killableServers.js';
+import type { ProcessCluster } from '../killableServers.js';
 
 export interface KillCase {
   /** One line for the help and the output. */
-  readonly what: string;
+  readonly description: string;
   /** A module that Node preloads in each raftchart server. */
   readonly preload?: URL;
   /** Starts the background load. */
-  readonly beside?: (site: BesideSite) => Promise<Beside>;
+  readonly startBackground?: (site: BackgroundContext) => Promise<BackgroundLoad>;
   /** Returns how to run etcd under the same condition, as far as possible. */
-  readonly etcd: () => EtcdShare;
+  readonly etcd: () => EtcdSetup;
 }
 
-export interface EtcdShare extends EtcdOptions {
+export interface EtcdSetup extends EtcdOptions {
   /** If set, etcd runs without the condition, for this reason. */
-  readonly without?: string;
+  readonly unsupportedReason?: string;
   /** Whether that makes the comparison meaningless. */
   readonly isUnfair?: boolean;
 }
 
-export interface BesideSite {
-  readonly cluster: KillableServers;
+export interface BackgroundContext {
+  readonly cluster: ProcessCluster;
   readonly client: SystemClient;
   /** For process logs. */
   readonly folder: string;
@@ -37,10 +37,10 @@ export interface SystemClient {
    */
   set(port: number, key: string, value: string): Promise<void>;
   /** Requests each of `keys` from the server at `port`, and never reads the responses. */
-  ignoreAnswers(port: number, keys: readonly string[]): Promise<{ close(): void }>;
+  openSlowReader(port: number, keys: readonly string[]): Promise<{ close(): void }>;
 }
 
-export interface Beside {
+export interface BackgroundLoad {
   /** The keys that the load wrote, which are read at the end. */
   readonly keys: readonly string[];
   stop(): Promise<void>;

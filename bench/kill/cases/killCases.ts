@@ -2,40 +2,41 @@
  * The adverse conditions of the kill test, by command-line name, and their simple background loads.
  */
 import { spawnSync } from 'node:child_process';
-import { bigValues } from './bigValues.js';
-import { busyLoops } from './busyLoops.js';
+import { startBigValues } from './bigValues.js';
+import { startBusyLoops } from './busyLoops.js';
 import type { KillCase } from './killCase.js';
-import { lastingKeys } from './lastingKeys.js';
+import { writeExpiringKeys } from './lastingKeys.js';
 
-const syncMs = 150;
-const jumpEveryMs = 500;
+const syncDelayMs = 150;
+const jumpIntervalMs = 500;
 /** etcd's default request limit is smaller than a big value. */
 const etcdRequestBytesMax = 16 * 2 ** 20;
 
 export const killCases = {
   'big-values': {
-    what: '4 MiB values pass through a follower that also has slow readers',
-    beside: bigValues,
+    description: '4 MiB values pass through a follower that also has slow readers',
+    startBackground: startBigValues,
     etcd: () => ({ extraArgs: [`--max-request-bytes=${etcdRequestBytesMax}`] }),
   },
   'slow-syncs': {
-    what: `each sync takes ${syncMs} ms longer`,
-    preload: new URL(`slowSyncs.js?ms=${syncMs}`, import.meta.url),
+    description: `each sync takes ${syncDelayMs} ms longer`,
+    preload: new URL(`slowSyncs.js?ms=${syncDelayMs}`, import.meta.url),
     etcd: () =>
       canTrace()
         ? { wrapperCommand: slowSyncsByStrace }
-        : { without: 'strace is not installed, or may not trace', isUnfair: true },
+        : { unsupportedReason: 'strace is not installed, or may not trace', isUnfair: true },
   },
   'clock-jumps': {
-    what: `the wall clock of each server jumps every ${jumpEveryMs} ms, by up to two hours`,
-    preload: new URL(`jumpingClock.js?ms=${jumpEveryMs}`, import.meta.url),
-    beside: lastingKeys,
+    description:
+      `the wall clock of each server jumps every ` + `${jumpIntervalMs} ms, by up to two hours`,
+    preload: new URL(`jumpingClock.js?ms=${jumpIntervalMs}`, import.meta.url),
+    startBackground: writeExpiringKeys,
     // Clock jumps should cost nothing, so the comparison is still fair.
-    etcd: () => ({ without: 'changing its clock requires root' }),
+    etcd: () => ({ unsupportedReason: 'changing its clock requires root' }),
   },
   'busy-loops': {
-    what: 'other processes keep every core busy',
-    beside: busyLoops,
+    description: 'other processes keep every core busy',
+    startBackground: startBusyLoops,
     etcd: () => ({}),
   },
 } as const satisfies Readonly<Record<string, KillCase>>;
@@ -48,11 +49,11 @@ export type CaseName = keyof typeof killCases;
  */
 const slowSyncsByStrace = [
   'strace -D -f --seccomp-bpf -qq -o /dev/null -e trace=fsync,fdatasync',
-  `-e inject=fsync,fdatasync:delay_exit=${syncMs * 1_000}`,
-].flatMap((words) => words.split(' '));
+  `-e inject=fsync,fdatasync:delay_exit=${syncDelayMs * 1_000}`,
+].flatMap((args) => args.split(' '));
 
 /** Returns whether strace is installed and permitted to trace. */
 function canTrace(): boolean {
-  const [command, ...words] = slowSyncsByStrace;
-  return spawnSync(command!, [...words, process.execPath, '--version']).status === 0;
+  const [command, ...args] = slowSyncsByStrace;
+  return spawnSync(command!, [...args, process.execPath, '--version']).status === 0;
 }

@@ -1,18 +1,18 @@
 /** Keys that expire long after the run: no jump of a clock may make them go sooner. */
 
 import { RespClient } from '../../cluster/respClient.js';
-import type { Beside, BesideSite } from './killCase.js';
+import type { BackgroundContext, BackgroundLoad } from './killCase.js';
 
-const keyCount = 100;
+const expiringKeyCount = 100;
 /** Longer than the run, but shorter than some clock jumps. */
-const lastingSeconds = '600';
+const ttlSeconds = '600';
 
 /** Writes keys with a TTL, which no clock jump may expire early. */
-export async function lastingKeys({ cluster }: BesideSite): Promise<Beside> {
-  const keys = Array.from({ length: keyCount }, (_, i) => `lasting:${i}`);
+export async function writeExpiringKeys({ cluster }: BackgroundContext): Promise<BackgroundLoad> {
+  const keys = Array.from({ length: expiringKeyCount }, (_, i) => `lasting:${i}`);
   const client = new RespClient(cluster.clientPorts[0]!);
   try {
-    for (const key of keys) await client.command('SET', key, key, 'EX', lastingSeconds);
+    for (const key of keys) await client.command('SET', key, key, 'EX', ttlSeconds);
   } finally {
     client.close();
   }
@@ -20,9 +20,12 @@ export async function lastingKeys({ cluster }: BesideSite): Promise<Beside> {
     keys,
     stop: async () => {},
     verify(values) {
-      const gone = keys.filter((key) => values.get(key) !== key);
-      if (gone.length === 0) return [];
-      return [`${gone.length} of ${keyCount} keys expired too soon: ${gone[0]} is the first`];
+      const expired = keys.filter((key) => values.get(key) !== key);
+      if (expired.length === 0) return [];
+      return [
+        `${expired.length} of ${expiringKeyCount} keys ` +
+          `expired too soon: ${expired[0]} is the first`,
+      ];
     },
   };
 }

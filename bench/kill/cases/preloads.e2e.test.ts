@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 
-const compiled = new URL('../../../dist/bench/kill/cases/', import.meta.url);
+const compiledFolder = new URL('../../../dist/bench/kill/cases/', import.meta.url);
 
 /** Runs `script` as a module after a preload, and returns its stdout. */
-async function run(preload: string, lines: string): Promise<string> {
-  const { href } = new URL(preload, compiled);
-  const words = [`--import=${href}`, '--input-type=module', '--eval', lines];
-  const { stdout } = await promisify(execFile)(process.execPath, words);
+async function run(preload: string, script: string): Promise<string> {
+  const { href } = new URL(preload, compiledFolder);
+  const args = [`--import=${href}`, '--input-type=module', '--eval', script];
+  const { stdout } = await promisify(execFile)(process.execPath, args);
   return stdout;
 }
 

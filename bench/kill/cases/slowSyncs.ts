@@ -5,57 +5,57 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
-type Callback = (...answer: unknown[]) => void;
-type Call = (...words: unknown[]) => void;
+type Callback = (...results: unknown[]) => void;
+type FsFunction = (...args: unknown[]) => void;
 
-const syncMs = Number(new URL(import.meta.url).searchParams.get('ms'));
-const throughDescriptors = new Set<unknown>();
+const syncDelayMs = Number(new URL(import.meta.url).searchParams.get('ms'));
+const dsyncDescriptors = new Set<unknown>();
 
 /** Replaces a function of `node:fs` with its wrapped version. */
-function replace(
+function patchFs(
   name: 'open' | 'close' | 'write' | 'fsync' | 'fdatasync',
-  change: (call: Call) => Call,
+  wrap: (original: FsFunction) => FsFunction,
 ) {
-  const call = fs[name] as unknown as Call;
-  Object.assign(fs, { [name]: change(call) });
+  const original = fs[name] as unknown as FsFunction;
+  Object.assign(fs, { [name]: wrap(original) });
 }
 
 /** Returns `args` with the trailing callback wrapped. */
-function withLast(words: readonly unknown[], change: (done: Callback) => Callback): unknown[] {
-  return [...words.slice(0, -1), change(words.at(-1) as Callback)];
+function wrapCallback(args: readonly unknown[], wrap: (done: Callback) => Callback): unknown[] {
+  return [...args.slice(0, -1), wrap(args.at(-1) as Callback)];
 }
 
-const late =
+const delayed =
   (done: Callback): Callback =>
-  (...answer) =>
-    void setTimeout(done, syncMs, ...answer);
+  (...results) =>
+    void setTimeout(done, syncDelayMs, ...results);
 
 for (const name of ['fsync', 'fdatasync'] as const) {
-  replace(
+  patchFs(
     name,
-    (call) =>
-      (...words) =>
-        call(...withLast(words, late)),
+    (original) =>
+      (...args) =>
+        original(...wrapCallback(args, delayed)),
   );
 }
-replace(
+patchFs(
   'write',
-  (call) =>
-    (...words) =>
-      call(...(throughDescriptors.has(words[0]) ? withLast(words, late) : words)),
+  (original) =>
+    (...args) =>
+      original(...(dsyncDescriptors.has(args[0]) ? wrapCallback(args, delayed) : args)),
 );
-replace('open', (call) => (...words) => {
-  const writesThrough = (Number(words[1]) & fs.constants.O_DSYNC) !== 0;
-  const note =
+patchFs('open', (original) => (...args) => {
+  const isDsync = (Number(args[1]) & fs.constants.O_DSYNC) !== 0;
+  const recordDescriptor =
     (done: Callback): Callback =>
     (error, descriptor) => {
-      if (writesThrough && error === null) throughDescriptors.add(descriptor);
+      if (isDsync && error === null) dsyncDescriptors.add(descriptor);
       done(error, descriptor);
     };
-  call(...withLast(words, note));
+  original(...wrapCallback(args, recordDescriptor));
 });
-replace('close', (call) => (...words) => {
-  throughDescriptors.delete(words[0]);
-  call(...words);
+patchFs('close', (original) => (...args) => {
+  dsyncDescriptors.delete(args[0]);
+  original(...args);
 });
 syncBuiltinESMExports();

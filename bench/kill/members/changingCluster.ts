@@ -7,13 +7,13 @@ import { freePorts } from '../../../cli/freePorts.js';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { waitFor } from '../../../cli/polling.js';
 import { spawnRaftchart } from '../../benchProcess.js';
-import { idOf, KillableServers, type ServerNumber } from '../killableServers.js';
-import { foundersCount } from './memberSteps.js';
+import { ProcessCluster, type ServerIndex, serverIdOf } from '../killableServers.js';
+import { initialMemberCount } from './memberSteps.js';
 
 /** Timeout for a new server to listen, and for a removed one to exit. */
-const lifeMsMax = 60_000;
+const processTimeoutMs = 60_000;
 
-export class ChangingCluster extends KillableServers {
+export class ChangingCluster extends ProcessCluster {
   readonly name = 'changing';
   /** The Raft addresses of the initial members. Native clients are given no others. */
   readonly addresses: readonly string[];
@@ -21,16 +21,20 @@ export class ChangingCluster extends KillableServers {
   readonly #clientPorts: number[];
   readonly #raftPorts: number[];
   /** Each server's own arguments, by server index, reused when it restarts. */
-  readonly #words: string[][] = [];
+  readonly #serverArgs: string[][] = [];
   /** Includes servers that are not members yet, or are being removed. */
-  readonly #running = new Set<ServerNumber>();
-  #members: readonly ServerNumber[] = [];
-  #restart = Promise.resolve();
+  readonly #running = new Set<ServerIndex>();
+  #members: readonly ServerIndex[] = [];
+  #lastRestart = Promise.resolve();
 
   /** Reserves ports but starts nothing. Data and logs go under `folder`. */
   static async create(folder: string): Promise<ChangingCluster> {
-    const ports = await freePorts(foundersCount * 2);
-    return new ChangingCluster(folder, ports.slice(foundersCount), ports.slice(0, foundersCount));
+    const ports = await freePorts(initialMemberCount * 2);
+    return new ChangingCluster(
+      folder,
+      ports.slice(initialMemberCount),
+      ports.slice(0, initialMemberCount),
+    );
   }
 
   private constructor(folder: string, clientPorts: number[], raftPorts: number[]) {
@@ -40,91 +44,96 @@ export class ChangingCluster extends KillableServers {
     this.#raftPorts = raftPorts;
     this.#members = [...clientPorts.keys()];
     this.addresses = this.#members.map((server) => this.addressOf(server));
-    const servers = this.#members.map((server) => `${idOf(server)}=${this.addressOf(server)}`);
-    this.#words = this.#members.map(() => [`--servers=${servers.join(',')}`]);
+    const servers = this.#members.map(
+      (server) => `${serverIdOf(server)}=${this.addressOf(server)}`,
+    );
+    this.#serverArgs = this.#members.map(() => [`--servers=${servers.join(',')}`]);
   }
 
-  override get members(): readonly ServerNumber[] {
+  override get members(): readonly ServerIndex[] {
     return this.#members;
   }
 
-  override get running(): readonly ServerNumber[] {
+  override get running(): readonly ServerIndex[] {
     return [...this.#running];
   }
 
-  addressOf(server: ServerNumber): string {
+  addressOf(server: ServerIndex): string {
     return `127.0.0.1:${this.#raftPorts[server]}`;
   }
 
-  override start(server: ServerNumber, bootstrap = false): void {
+  override start(server: ServerIndex, bootstrap = false): void {
     this.#running.add(server);
     super.start(server, bootstrap);
   }
 
-  override async restart(server: ServerNumber): Promise<void> {
+  override async restart(server: ServerIndex): Promise<void> {
     const restart = super.restart(server);
-    this.#restart = restart;
+    this.#lastRestart = restart;
     await restart;
   }
 
   /** Starts new servers, which then wait to be added. */
-  async join(count: number): Promise<readonly ServerNumber[]> {
-    const known = this.#members.map((member) => this.addressOf(member)).join(',');
+  async join(count: number): Promise<readonly ServerIndex[]> {
+    const memberAddresses = this.#members.map((member) => this.addressOf(member)).join(',');
     const first = this.#clientPorts.length;
     const ports = await freePorts(count * 2);
     this.#clientPorts.push(...ports.slice(0, count));
     this.#raftPorts.push(...ports.slice(count));
-    const newcomers = Array.from({ length: count }, (_, i) => first + i);
-    for (const server of newcomers) {
-      this.#words[server] = [`--join=${known}`, `--listen=${this.addressOf(server)}`];
+    const newServers = Array.from({ length: count }, (_, i) => first + i);
+    for (const server of newServers) {
+      this.#serverArgs[server] = [
+        `--join=${memberAddresses}`,
+        `--listen=${this.addressOf(server)}`,
+      ];
       this.start(server);
     }
-    await Promise.all(newcomers.map((server) => this.#listens(server)));
-    return newcomers;
+    await Promise.all(newServers.map((server) => this.#waitUntilListening(server)));
+    return newServers;
   }
 
   /** Records the membership after a completed change. */
-  changed(members: readonly ServerNumber[]): void {
+  setMembers(members: readonly ServerIndex[]): void {
     this.#members = members;
   }
 
   /** Resolves when a removed server has exited on its own, with exit code 0. Rejects otherwise. */
-  async left(server: ServerNumber): Promise<void> {
+  async waitForExit(server: ServerIndex): Promise<void> {
     // A restart in progress adds the server to the set again; it learns of its removal after the
     // restart.
     this.#running.delete(server);
-    await this.#restart;
+    await this.#lastRestart;
     this.#running.delete(server);
-    const process = this.processOf(server)!;
+    const child = this.processOf(server)!;
     const exitCode = await waitFor(
-      `the exit of removed server ${idOf(server)}`,
-      lifeMsMax,
-      () => process.exitStatus,
+      `the exit of removed server ${serverIdOf(server)}`,
+      processTimeoutMs,
+      () => child.exitStatus,
     );
-    const last = process.lastLines(1);
-    if (exitCode === 0 && last.includes('was removed from its cluster')) return;
-    throw new Error(`${idOf(server)} was removed, and ended with ${exitCode}: ${last}`);
+    const lastLine = child.lastLines(1);
+    if (exitCode === 0 && lastLine.includes('was removed from its cluster')) return;
+    throw new Error(`${serverIdOf(server)} was removed, and ended with ${exitCode}: ${lastLine}`);
   }
 
-  protected override spawn(server: ServerNumber, bootstrap: boolean): ManagedProcess {
-    const id = idOf(server);
-    const words = [
+  protected override spawn(server: ServerIndex, bootstrap: boolean): ManagedProcess {
+    const id = serverIdOf(server);
+    const args = [
       'serve',
       `--id=${id}`,
       `--cluster=${this.name}`,
       `--redis=127.0.0.1:${this.#clientPorts[server]}`,
       `--data=${join(this.#folder, id)}`,
-      ...this.#words[server]!,
+      ...this.#serverArgs[server]!,
       ...(bootstrap ? ['--bootstrap'] : []),
     ];
-    return spawnRaftchart(words, join(this.#folder, `${id}.log`));
+    return spawnRaftchart(args, join(this.#folder, `${id}.log`));
   }
 
   /**
    * A joining server exits if it reaches no member, which the kills can cause, so it is restarted.
    */
-  async #listens(server: ServerNumber): Promise<void> {
-    await waitFor(`${idOf(server)} listening`, lifeMsMax, () => {
+  async #waitUntilListening(server: ServerIndex): Promise<void> {
+    await waitFor(`${serverIdOf(server)} listening`, processTimeoutMs, () => {
       if (this.processOf(server)?.isRunning === false) this.start(server);
       return fetchStatus(this.#clientPorts[server]!);
     });

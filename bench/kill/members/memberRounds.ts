@@ -9,15 +9,15 @@ export interface MemberRound {
   /** The command line, without addresses. */
   readonly command: string;
   /** Number of members after the change. */
-  readonly size: number;
-  readonly tookLeader: boolean;
+  readonly memberCount: number;
+  readonly removedLeader: boolean;
   /** Whether servers were killed during the change. */
   readonly withKills: boolean;
   readonly beganMs: number;
   /** When the command had succeeded and the removed server had exited. */
   readonly endedMs: number;
   /** The errors of the failed attempts. */
-  readonly refusals: readonly string[];
+  readonly errors: readonly string[];
   /** The load generator's longest event-loop stall. */
   readonly stallMs: number;
 }
@@ -29,13 +29,21 @@ export interface MemberRound {
 export const gapMsMax = { leader: 500, follower: 100 } as const;
 
 /** Machine noise during a change may reach this multiple of the longest gap before any change. */
-const quietShare = 3;
+const noiseFactor = 3;
 
 /** Formats a completed change. */
 export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]): string {
-  const { command, size, tookLeader, beganMs, endedMs, refusals, stallMs } = round;
+  const {
+    command,
+    memberCount: size,
+    removedLeader,
+    beganMs,
+    endedMs,
+    errors: refusals,
+    stallMs,
+  } = round;
   return [
-    `${command}${tookLeader ? ' (leader)' : ''}`.padEnd(46),
+    `${command}${removedLeader ? ' (leader)' : ''}`.padEnd(46),
     `${size} members`,
     `${((endedMs - beganMs) / 1_000).toFixed(2).padStart(5)} s`,
     `gap ${gapOf(round, acknowledgedMs).toFixed(0).padStart(5)} ms`,
@@ -50,21 +58,23 @@ export function membersSummary(
   acknowledgedMs: readonly number[],
 ): string[] {
   const rows = [false, true].flatMap((withKills) =>
-    [true, false].map((tookLeader) => {
-      const of = rounds.filter((r) => r.withKills === withKills && r.tookLeader === tookLeader);
-      const longest = Math.max(0, ...of.map((round) => gapOf(round, acknowledgedMs)));
-      const what = `${tookLeader ? 'the leader' : 'a follower or no server'} was removed`;
-      return [what, withKills ? 'yes' : 'no', String(of.length), longest.toFixed(0)];
+    [true, false].map((removedLeader) => {
+      const matching = rounds.filter(
+        (r) => r.withKills === withKills && r.removedLeader === removedLeader,
+      );
+      const longest = Math.max(0, ...matching.map((round) => gapOf(round, acknowledgedMs)));
+      const label = `${removedLeader ? 'the leader' : 'a follower or no server'} was removed`;
+      return [label, withKills ? 'yes' : 'no', String(matching.length), longest.toFixed(0)];
     }),
   );
-  const refusals = new Map<string, number>();
-  for (const reason of rounds.flatMap((round) => round.refusals)) {
-    refusals.set(reason, (refusals.get(reason) ?? 0) + 1);
+  const errorCounts = new Map<string, number>();
+  for (const reason of rounds.flatMap((round) => round.errors)) {
+    errorCounts.set(reason, (errorCounts.get(reason) ?? 0) + 1);
   }
   return [
     ...tableLines(['change', 'kills', 'times', 'longest gap, ms'], rows),
-    ...(refusals.size === 0 ? [] : ['', 'Errors that were retried:']),
-    ...[...refusals].map(([reason, times]) => `  ${times} times: ${reason}`),
+    ...(errorCounts.size === 0 ? [] : ['', 'Errors that were retried:']),
+    ...[...errorCounts].map(([reason, times]) => `  ${times} times: ${reason}`),
   ];
 }
 
@@ -76,16 +86,17 @@ export function membersSummary(
 export function verifyMemberGaps(
   rounds: readonly MemberRound[],
   acknowledgedMs: readonly number[],
-  quietMs: number,
+  baselineGapMs: number,
 ): readonly string[] {
   return rounds.flatMap((round) => {
-    const machineMs = Math.max(quietShare * quietMs, round.stallMs);
-    const ms = gapOf(round, acknowledgedMs) - machineMs;
-    const msMax = gapMsMax[round.tookLeader ? 'leader' : 'follower'];
-    if (round.withKills || ms < msMax) return [];
-    const beyond = `beyond ${machineMs.toFixed(0)} ms of machine noise`;
+    const noiseMs = Math.max(noiseFactor * baselineGapMs, round.stallMs);
+    const excessMs = gapOf(round, acknowledgedMs) - noiseMs;
+    const limitMs = gapMsMax[round.removedLeader ? 'leader' : 'follower'];
+    if (round.withKills || excessMs < limitMs) return [];
+    const noiseText = `beyond ${noiseMs.toFixed(0)} ms of machine noise`;
     return [
-      `"${round.command}": a gap of ${ms.toFixed(0)} ms ${beyond}; it must be below ${msMax}`,
+      `"${round.command}": a gap of ${excessMs.toFixed(0)} ` +
+        `ms ${noiseText}; it must be below ${limitMs}`,
     ];
   });
 }

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { foundersCount, memberStep, stepsPerCycle } from './memberSteps.js';
+import { initialMemberCount, memberStep, stepsPerCycle } from './memberSteps.js';
 
 /** Returns the number of members after each step of the first cycle. */
 function sizes(): number[] {
-  let size = foundersCount;
+  let size = initialMemberCount;
   return Array.from({ length: stepsPerCycle }, (_, i) => {
     const { joining, leaving } = memberStep(i);
     size += joining - (leaving === undefined ? 0 : 1);
@@ -29,7 +29,7 @@ describe('the changes of members', () => {
       'follower',
       'leader',
     ]);
-    const other = { leader: 'follower', follower: 'leader' } as const;
-    expect(second).toEqual(first!.map((leaving) => leaving && other[leaving]));
+    const opposite = { leader: 'follower', follower: 'leader' } as const;
+    expect(second).toEqual(first!.map((leaving) => leaving && opposite[leaving]));
   });
 });

@@ -7,29 +7,31 @@ export interface MemberStep {
   readonly leaving?: 'leader' | 'follower';
 }
 
-type Kind = 'replace' | 'remove' | 'add';
+type StepKind = 'replace' | 'remove' | 'add';
 
 /** Number of members before the first step and after each cycle. */
-export const foundersCount = 3;
+export const initialMemberCount = 3;
 
 /** Replaces three members one by one, then goes through 1, 3, 5 and 3 members. */
-const cycle: readonly Kind[] = [
+const cycle: readonly StepKind[] = [
   ...(['replace', 'replace', 'replace'] as const),
   ...(['remove', 'remove', 'add', 'add', 'remove', 'remove'] as const),
 ];
 
 export const stepsPerCycle = cycle.length;
 
-const joining: Readonly<Record<Kind, number>> = { replace: 1, remove: 0, add: 2 };
+const joiningCounts: Readonly<Record<StepKind, number>> = { replace: 1, remove: 0, add: 2 };
 
 /**
  * Returns the step with this index, from 0. Removals alternate between the leader and a follower.
  */
-export function memberStep(number: number): MemberStep {
-  const kindOf = (i: number): Kind => cycle[i % cycle.length]!;
-  const kind = kindOf(number);
-  if (kind === 'add') return { joining: joining.add };
-  const leftBefore = Array.from({ length: number }, (_, i) => kindOf(i)).filter((k) => k !== 'add');
-  const leaving = leftBefore.length % 2 === 0 ? 'leader' : 'follower';
-  return { joining: joining[kind], leaving };
+export function memberStep(index: number): MemberStep {
+  const kindOf = (i: number): StepKind => cycle[i % cycle.length]!;
+  const kind = kindOf(index);
+  if (kind === 'add') return { joining: joiningCounts.add };
+  const earlierRemovals = Array.from({ length: index }, (_, i) => kindOf(i)).filter(
+    (k) => k !== 'add',
+  );
+  const leaving = earlierRemovals.length % 2 === 0 ? 'leader' : 'follower';
+  return { joining: joiningCounts[kind], leaving };
 }

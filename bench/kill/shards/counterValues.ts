@@ -2,18 +2,18 @@
 import { Redis } from 'ioredis';
 import { counterKeys } from './slotCounters.js';
 
-const atOnce = 1_024;
+const readBatchSize = 1_024;
 
 /** Reads all counters through one server, by slot. A missing key counts as 0. */
-export async function counterValues(port: number): Promise<readonly number[]> {
+export async function readCounters(port: number): Promise<readonly number[]> {
   const client = new Redis({ port, host: '127.0.0.1', retryStrategy: null });
   client.on('error', () => {});
   try {
     const values: number[] = [];
     while (values.length < counterKeys.length) {
-      const keys = counterKeys.slice(values.length, values.length + atOnce);
-      const some = await Promise.all(keys.map((key) => client.get(key)));
-      values.push(...some.map(Number));
+      const keys = counterKeys.slice(values.length, values.length + readBatchSize);
+      const batch = await Promise.all(keys.map((key) => client.get(key)));
+      values.push(...batch.map(Number));
     }
     return values;
   } finally {

@@ -2,15 +2,15 @@
 
 import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/chance.js';
-import { connectRedis, failedType } from '../appending/redisAppender.js';
-import { killPurposes } from '../killPurposes.js';
-import { type Counted, counterKeys, type SlotCounters } from './slotCounters.js';
+import { connectRedis, outcomeTypeOf } from '../appending/redisAppender.js';
+import { randomStreams } from '../killPurposes.js';
+import { counterKeys, type IncrementOutcome, type SlotCounters } from './slotCounters.js';
 
 /** After this time, the client reconnects, possibly to another server. */
-const answerMsMax = 10_000;
-const retryMs = 10;
+const responseTimeoutMs = 10_000;
+const retryDelayMs = 10;
 
-export interface CountingOptions {
+export interface CounterClientOptions {
   /** The client ports of the servers. */
   readonly ports: readonly number[];
   readonly counters: SlotCounters;
@@ -19,49 +19,53 @@ export interface CountingOptions {
   /** Delay between a response and the client's next request. */
   readonly pauseMs: number;
   /** Called for each acknowledged increment. */
-  readonly counted: () => void;
+  readonly onAcknowledged: () => void;
 }
 
 /** Clients that are not cluster-aware and increment random counters through random servers. */
-export class Counting {
-  readonly #options: CountingOptions;
-  readonly #working: readonly Promise<void>[];
+export class CounterClients {
+  readonly #options: CounterClientOptions;
+  readonly #loops: readonly Promise<void>[];
   #isStopped = false;
 
-  constructor(options: CountingOptions) {
+  constructor(options: CounterClientOptions) {
     this.#options = options;
-    this.#working = Array.from({ length: options.clients }, (_, client) => this.#work(client));
+    this.#loops = Array.from({ length: options.clients }, (_, client) => this.#runClient(client));
   }
 
   /** Resolves when every client has its last response. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await Promise.all(this.#working);
+    await Promise.all(this.#loops);
   }
 
-  async #work(client: number): Promise<void> {
+  async #runClient(client: number): Promise<void> {
     const { ports, seed } = this.#options;
-    for (let number = 0; !this.#isStopped; number++) {
-      const drawn = draw(seed, killPurposes.server, client, number);
-      const redis = await connectRedis(ports[drawn % ports.length]!, answerMsMax);
-      if (redis === undefined) await sleep(retryMs);
-      else await this.#count(client, number, (key) => redis.incr(key));
+    for (let connection = 0; !this.#isStopped; connection++) {
+      const random = draw(seed, randomStreams.server, client, connection);
+      const redis = await connectRedis(ports[random % ports.length]!, responseTimeoutMs);
+      if (redis === undefined) await sleep(retryDelayMs);
+      else await this.#incrementUntilError(client, connection, (key) => redis.incr(key));
       redis?.disconnect();
     }
   }
 
   /** Increments counters until a request fails. */
-  async #count(client: number, number: number, incr: (key: string) => Promise<number>) {
-    const { counters, seed, pauseMs, counted } = this.#options;
+  async #incrementUntilError(
+    client: number,
+    connection: number,
+    incr: (key: string) => Promise<number>,
+  ) {
+    const { counters, seed, pauseMs, onAcknowledged } = this.#options;
     for (let count = 0; !this.#isStopped; count++) {
-      const slot = draw(seed, killPurposes.key, client, number, count) % counterKeys.length;
+      const slot = draw(seed, randomStreams.key, client, connection, count) % counterKeys.length;
       const outcome = await incr(counterKeys[slot]!).then(
-        (value): Counted => ({ type: 'done', value }),
-        (error): Counted => ({ type: failedType(error) }),
+        (value): IncrementOutcome => ({ type: 'done', value }),
+        (error): IncrementOutcome => ({ type: outcomeTypeOf(error) }),
       );
-      counters.count(slot, outcome);
+      counters.record(slot, outcome);
       if (outcome.type !== 'done') return;
-      counted();
+      onAcknowledged();
       if (pauseMs > 0) await sleep(pauseMs);
     }
   }

@@ -5,115 +5,135 @@ import { mkdirSync } from 'node:fs';
 import { waitFor } from '../../../cli/polling.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
 import { draw } from '../../../sim/chance.js';
-import { groupsAt } from '../../shards/groupsView.js';
+import { fetchGroups } from '../../shards/groupsView.js';
 import { gapMs, longestGap } from '../gaps.js';
-import { giveUntilDone } from '../giveUntilDone.js';
-import { whileFounded } from '../killableServers.js';
-import { KillCluster } from '../killCluster.js';
-import { Killer } from '../killer.js';
+import { retryCommand } from '../giveUntilDone.js';
+import { withCluster } from '../killableServers.js';
+import { RaftchartCluster } from '../killCluster.js';
+import { PeriodicKiller } from '../killer.js';
 import type { KillOptions } from '../killOptions.js';
-import { killPurposes } from '../killPurposes.js';
+import { randomStreams } from '../killPurposes.js';
 import type { Print } from '../trial.js';
 import { Accounts } from './accounts.js';
-import { counterValues } from './counterValues.js';
-import { Counting } from './counting.js';
+import { readCounters } from './counterValues.js';
+import { CounterClients } from './counting.js';
 import { SlotCounters } from './slotCounters.js';
 
-const groups = 3;
-const clients = 64;
+const groupCount = 3;
+const clientCount = 64;
 /** Maximum number of slots per move. */
 const slotsMax = 4_096;
 /** Timeout for the first acknowledgement, and for fetching the plan. */
-const answeredMsMax = 30_000;
+const responseTimeoutMs = 30_000;
 /** The error of `shards move` if the slots have already arrived at the destination group. */
-const arrived = /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in \S+ already$/u;
+const alreadyMovedPattern = /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in \S+ already$/u;
 
 /** Returns a line for each violated guarantee. Data and logs go under `folder`. */
-export async function shardsRun(
+export async function runShards(
   options: KillOptions,
   folder: string,
   print: Print,
 ): Promise<readonly string[]> {
   mkdirSync(folder);
   const { seed, pauseMs } = options;
-  const cluster = await KillCluster.create(folder, [], groups);
+  const cluster = await RaftchartCluster.create(folder, [], groupCount);
   const ports = cluster.clientPorts;
-  return whileFounded(cluster, async () => {
+  return withCluster(cluster, async () => {
     const counters = new SlotCounters();
     const acknowledgedMs: number[] = [];
-    const counted = () => void acknowledgedMs.push(performance.now());
-    const counting = new Counting({ ports, counters, clients, seed, pauseMs, counted });
+    const onAcknowledged = () => void acknowledgedMs.push(performance.now());
+    const counterClients = new CounterClients({
+      ports,
+      counters,
+      clients: clientCount,
+      seed,
+      pauseMs,
+      onAcknowledged,
+    });
     const accounts = new Accounts(ports, seed, pauseMs);
-    print(`${clients} connections of ioredis count in ${slotCount} slots; seed ${seed}`);
+    print(`${clientCount} connections of ioredis count in ${slotCount} slots; seed ${seed}`);
     try {
-      await waitFor('an acknowledgement', answeredMsMax, () => acknowledgedMs[0]);
-      await moveAll(cluster, options, folder, acknowledgedMs, print);
+      await waitFor('an acknowledgement', responseTimeoutMs, () => acknowledgedMs[0]);
+      await moveRepeatedly(cluster, options, folder, acknowledgedMs, print);
     } finally {
-      await Promise.all([counting.stop(), accounts.stop()]);
+      await Promise.all([counterClients.stop(), accounts.stop()]);
     }
     const { done, notDone, unknown } = counters.counts;
     print(`${done} acknowledged, ${notDone} not done, ${unknown} unknown`);
     print(accounts.summary);
     // The process that was killed last may not be listening yet.
     await cluster.caughtUp();
-    const broken = [...accounts.broken];
-    for (const port of ports) broken.push(...counters.verify(await counterValues(port)));
-    return [...new Set(broken)];
+    const violations = [...accounts.violations];
+    for (const port of ports) violations.push(...counters.verify(await readCounters(port)));
+    return [...new Set(violations)];
   });
 }
 
 /** Moves random slot ranges until the time is up. Throws if a move does not complete. */
-async function moveAll(
-  cluster: KillCluster,
+async function moveRepeatedly(
+  cluster: RaftchartCluster,
   { seed, changeSeconds }: KillOptions,
   folder: string,
   acknowledgedMs: readonly number[],
   print: Print,
 ): Promise<void> {
   const { clientPorts } = cluster;
-  const killer = new Killer(cluster, seed);
+  const killer = new PeriodicKiller(cluster, seed);
   const endMs = performance.now() + changeSeconds * 1_000;
-  let slots = 0;
+  let movedSlots = 0;
   try {
-    for (let number = 0; performance.now() < endMs; number++) {
-      const move = await moveAt(cluster, seed, number);
+    for (let moveIndex = 0; performance.now() < endMs; moveIndex++) {
+      const move = await pickMove(cluster, seed, moveIndex);
       const fromMs = performance.now();
-      const words = ['shards', 'move', `${move.first}-${move.last}`, move.group];
-      const refusals = await giveUntilDone(words, clientPorts, folder, `move${number}`, arrived);
-      slots += move.last - move.first + 1;
+      const args = ['shards', 'move', `${move.first}-${move.last}`, move.group];
+      const errors = await retryCommand(
+        args,
+        clientPorts,
+        folder,
+        `move${moveIndex}`,
+        alreadyMovedPattern,
+      );
+      movedSlots += move.last - move.first + 1;
       const nowMs = performance.now();
       const gap = gapMs(longestGap(acknowledgedMs, fromMs, nowMs));
-      const again = refusals.length === 0 ? '' : `  retried ${refusals.length} times`;
-      const took = `${((nowMs - fromMs) / 1_000).toFixed(2).padStart(6)} s`;
-      print(`${words.join(' ').padEnd(36)}${took}  gap ${gap.toFixed(0).padStart(5)} ms${again}`);
+      const retries = errors.length === 0 ? '' : `  retried ${errors.length} times`;
+      const duration = `${((nowMs - fromMs) / 1_000).toFixed(2).padStart(6)} s`;
+      print(
+        `${args.join(' ').padEnd(36)}${duration}  gap ${gap.toFixed(0).padStart(5)} ms${retries}`,
+      );
     }
   } finally {
     await killer.stop();
   }
-  print(`${killer.kills} kills; ${slots} slots were moved`);
+  print(`${killer.kills} kills; ${movedSlots} slots were moved`);
 }
 
 /** Picks a random slot range, and a destination group that does not own its first slot. */
-async function moveAt(cluster: KillCluster, seed: number, number: number) {
-  const drawn = (what: number) => draw(seed, killPurposes.slots, number, what);
-  const first = drawn(0) % slotCount;
-  const last = Math.min(slotCount - 1, first + (drawn(1) % slotsMax));
-  const others = await waitFor('the plan', answeredMsMax, () => groupsWithout(cluster, first));
-  return { first, last, group: others[drawn(2) % others.length]! };
+async function pickMove(cluster: RaftchartCluster, seed: number, moveIndex: number) {
+  const random = (drawIndex: number) => draw(seed, randomStreams.slots, moveIndex, drawIndex);
+  const first = random(0) % slotCount;
+  const last = Math.min(slotCount - 1, first + (random(1) % slotsMax));
+  const candidates = await waitFor('the plan', responseTimeoutMs, () =>
+    groupsWithout(cluster, first),
+  );
+  return { first, last, group: candidates[random(2) % candidates.length]! };
 }
 
 /**
  * Returns the groups to which the plan does not assign `slot`, according to the first server that
  * responds.
  */
-async function groupsWithout(cluster: KillCluster, slot: number): Promise<string[] | undefined> {
+async function groupsWithout(
+  cluster: RaftchartCluster,
+  slot: number,
+): Promise<string[] | undefined> {
   for (const port of cluster.clientPorts) {
-    const plan = await groupsAt(port).catch(() => undefined);
-    const others = plan?.filter(
+    const plan = await fetchGroups(port).catch(() => undefined);
+    const candidates = plan?.filter(
       ({ rangesPlanned }) =>
         !rangesPlanned.some(({ first, last }) => first <= slot && slot <= last),
     );
-    if (others?.length === groups - 1) return others.map(({ name }) => name);
+    if (candidates?.length === groupCount - 1) return candidates.map(({ name }) => name);
   }
   return undefined;
 }

@@ -11,9 +11,9 @@ it('there is a counter in each slot', () => {
 
 it('an acknowledged increment must count, an unknown one may, and a rejected one must not', () => {
   const counters = new SlotCounters();
-  counters.count(5, { type: 'done', value: 1 });
-  counters.count(5, { type: 'unknown' });
-  counters.count(5, { type: 'notDone' });
+  counters.record(5, { type: 'done', value: 1 });
+  counters.record(5, { type: 'unknown' });
+  counters.record(5, { type: 'notDone' });
   expect(counters.counts).toEqual({ done: 1, notDone: 1, unknown: 1 });
   expect(counters.verify(zeros.with(5, 1))).toEqual([]);
   expect(counters.verify(zeros.with(5, 2))).toEqual([]);
@@ -26,7 +26,7 @@ it('an acknowledged increment must count, an unknown one may, and a rejected one
 
 it('no value may be returned twice', () => {
   const counters = new SlotCounters();
-  for (const slot of [7, 7]) counters.count(slot, { type: 'done', value: 1 });
+  for (const slot of [7, 7]) counters.record(slot, { type: 'done', value: 1 });
   expect(counters.verify(zeros.with(7, 1))).toEqual([
     `each value is returned once: violated 1 times: ${counterKeys[7]} = 1`,
   ]);

@@ -3,56 +3,61 @@
  * exactly once, one with unknown outcome at most once, and a rejected one never.
  */
 import { keySlot, slotCount } from '../../../services/kv/store/keySlot.js';
-import { brokenLine } from '../brokenLine.js';
+import { violationLine } from '../brokenLine.js';
 
 /** The outcome of an INCR, with the returned value if it was acknowledged. */
-export type Counted =
+export type IncrementOutcome =
   | { readonly type: 'done'; readonly value: number }
   | { readonly type: 'notDone' | 'unknown' };
 
 /** One key per slot, indexed by slot. */
 export const counterKeys: readonly string[] = (() => {
   const keys: string[] = [];
-  let found = 0;
-  for (let number = 0; found < slotCount; number++) {
-    const key = `count:${number}`;
+  let foundCount = 0;
+  for (let i = 0; foundCount < slotCount; i++) {
+    const key = `count:${i}`;
     const bytes = new TextEncoder().encode(key);
     const slot = keySlot(bytes, 0, bytes.length);
     if (keys[slot] !== undefined) continue;
     keys[slot] = key;
-    found++;
+    foundCount++;
   }
   return keys;
 })();
 
 export class SlotCounters {
   /** The values that INCR returned, by slot. */
-  readonly #answered: Set<number>[] = counterKeys.map(() => new Set());
-  readonly #unknown = new Uint32Array(slotCount);
+  readonly #returnedValues: Set<number>[] = counterKeys.map(() => new Set());
+  readonly #unknownCounts = new Uint32Array(slotCount);
   /** Values that INCR returned more than once. */
-  readonly #twice: string[] = [];
+  readonly #duplicates: string[] = [];
   readonly counts = { done: 0, notDone: 0, unknown: 0 };
 
-  count(slot: number, counted: Counted): void {
-    this.counts[counted.type]++;
-    if (counted.type === 'unknown') this.#unknown[slot]!++;
-    if (counted.type !== 'done') return;
-    const answered = this.#answered[slot]!;
-    if (answered.has(counted.value)) this.#twice.push(`${counterKeys[slot]} = ${counted.value}`);
-    answered.add(counted.value);
+  record(slot: number, outcome: IncrementOutcome): void {
+    this.counts[outcome.type]++;
+    if (outcome.type === 'unknown') this.#unknownCounts[slot]!++;
+    if (outcome.type !== 'done') return;
+    const returned = this.#returnedValues[slot]!;
+    if (returned.has(outcome.value))
+      this.#duplicates.push(`${counterKeys[slot]} = ${outcome.value}`);
+    returned.add(outcome.value);
   }
 
   /** Checks the final `values`, indexed by slot, and returns a line for each violated guarantee. */
   verify(values: readonly number[]): readonly string[] {
-    const wrong = values.flatMap((value, slot) => {
-      const least = this.#answered[slot]!.size;
-      const most = least + this.#unknown[slot]!;
-      if (least <= value && value <= most) return [];
-      return [`${counterKeys[slot]} is ${value}; expected ${least} to ${most}`];
+    const wrongCounters = values.flatMap((value, slot) => {
+      const min = this.#returnedValues[slot]!.size;
+      const max = min + this.#unknownCounts[slot]!;
+      if (min <= value && value <= max) return [];
+      return [`${counterKeys[slot]} is ${value}; expected ${min} to ${max}`];
     });
     return [
-      ...(wrong.length === 0 ? [] : [brokenLine('every counter is exact', wrong)]),
-      ...(this.#twice.length === 0 ? [] : [brokenLine('each value is returned once', this.#twice)]),
+      ...(wrongCounters.length === 0
+        ? []
+        : [violationLine('every counter is exact', wrongCounters)]),
+      ...(this.#duplicates.length === 0
+        ? []
+        : [violationLine('each value is returned once', this.#duplicates)]),
     ];
   }
 }

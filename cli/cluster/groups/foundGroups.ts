@@ -9,28 +9,30 @@ import { groupName } from '../../../services/kv/hosting/groupName.js';
 import { groupFolder, inspectGroups } from '../../../services/kv/nodeKvFolder.js';
 import { Refusal, refuse } from '../../refusal.js';
 import type { ClusterPlan, PlannedServer } from '../clusterPlan.js';
-import { emptyServers, foundAll } from '../foundCluster.js';
+import { bootstrapServers, emptyServers } from '../foundCluster.js';
 import { groupPort } from './groupPorts.js';
 
 /** Returns the highest group number in any server's folder, and at least 1. */
-export async function groupsIn({ servers }: ClusterPlan): Promise<number> {
-  const found = servers.map(({ folder }) => promisify(inspectGroups)(folder).catch(refuse));
-  const numbers = (await Promise.all(found)).flat().map(({ number }) => number);
+export async function countExistingGroups({ servers }: ClusterPlan): Promise<number> {
+  const inspections = servers.map(({ folder }) => promisify(inspectGroups)(folder).catch(refuse));
+  const numbers = (await Promise.all(inspections))
+    .flat()
+    .map(({ number: groupNumber }) => groupNumber);
   return Math.max(1, ...numbers);
 }
 
 /** Returns the plan of one group, with that group's name, ports and folders. */
 export function planOfGroup(
   { cluster, folder, servers }: ClusterPlan,
-  number: number,
+  groupNumber: number,
 ): ClusterPlan {
   return {
-    cluster: groupName(cluster, number),
+    cluster: groupName(cluster, groupNumber),
     folder,
     servers: servers.map((server) => ({
       ...server,
-      raftPort: groupPort(server.raftPort, number),
-      folder: groupFolder(server.folder, number),
+      raftPort: groupPort(server.raftPort, groupNumber),
+      folder: groupFolder(server.folder, groupNumber),
     })),
   };
 }
@@ -39,23 +41,28 @@ export function planOfGroup(
  * Bootstraps the missing groups, and returns a warning for each group with lost data. A group
  * without a majority does not prevent the others from starting. Rejects with a {@link Refusal}.
  */
-export async function foundGroups(plan: ClusterPlan, count: number): Promise<readonly string[]> {
-  const lines: string[] = [];
-  for (let number = 2; number <= count; number++) {
-    const group = planOfGroup(plan, number);
+export async function bootstrapGroups(
+  plan: ClusterPlan,
+  count: number,
+): Promise<readonly string[]> {
+  const warnings: string[] = [];
+  for (let groupNumber = 2; groupNumber <= count; groupNumber++) {
+    const group = planOfGroup(plan, groupNumber);
     const empty = await emptyServers(group);
     if (empty.length === 0) continue;
-    const founded = group.servers.filter((server) => !empty.includes(server));
-    const isNew = (await Promise.all(founded.map(isUntouched))).every(Boolean);
-    if (isNew) await foundAll(group, empty);
+    const bootstrapped = group.servers.filter((server) => !empty.includes(server));
+    const isNew = (await Promise.all(bootstrapped.map(hasNeverRun))).every(Boolean);
+    if (isNew) await bootstrapServers(group, empty);
     else
-      lines.push(`${empty.map(({ folder }) => folder).join(' and ')}: no data of ${group.cluster}`);
+      warnings.push(
+        `${empty.map(({ folder }) => folder).join(' and ')}: no data of ${group.cluster}`,
+      );
   }
-  return lines;
+  return warnings;
 }
 
 /** Returns whether the server was bootstrapped but never ran, as after an interrupted bootstrap. */
-async function isUntouched({ folder }: PlannedServer): Promise<boolean> {
+async function hasNeverRun({ folder }: PlannedServer): Promise<boolean> {
   const survey = await promisify(surveyFolder)(nodeDisk(folder)).catch(refuse);
   return survey?.last.index === 1 && survey.currentTerm === 1;
 }
@@ -64,10 +71,10 @@ async function isUntouched({ folder }: PlannedServer): Promise<boolean> {
  * Returns the requested number of groups, by default the existing one. Throws if fewer are
  * requested than exist.
  */
-export function groupCount(there: number, wanted: number | undefined): number {
-  if (wanted === undefined || wanted >= there) return wanted ?? there;
+export function resolveGroupCount(existing: number, requested: number | undefined): number {
+  if (requested === undefined || requested >= existing) return requested ?? existing;
   const remedy =
     'to have fewer, start all of them, move the keys of the last one to the others with ' +
-    `"raftchart shards remove", and then remove its folders, groups/${there}`;
-  throw new Refusal(`this cluster has ${there} groups, not ${wanted}; ${remedy}`);
+    `"raftchart shards remove", and then remove its folders, groups/${existing}`;
+  throw new Refusal(`this cluster has ${existing} groups, not ${requested}; ${remedy}`);
 }

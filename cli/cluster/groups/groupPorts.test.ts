@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { assertApart, groupAddress, groupAddresses } from './groupPorts.js';
+import { assertNoPortCollisions, groupAddress, groupAddresses } from './groupPorts.js';
 
 const servers = { s1: 'one:7101', s2: '[::1]:7101' };
 
@@ -10,8 +10,8 @@ it('gives each additional group its own port on the same hosts', () => {
 });
 
 it('rejects servers on one host whose ports would collide', () => {
-  assertApart({ s1: 'h:7101', s2: 'h:7102' }, 8);
-  assertApart({ s1: 'h:7101', s2: 'h:7111' }, 1);
-  const meeting = () => assertApart({ s1: 'h:7101', s2: 'h:7111' }, 2);
-  expect(meeting).toThrow('h:7111 would be the address of s2 and s1');
+  assertNoPortCollisions({ s1: 'h:7101', s2: 'h:7102' }, 8);
+  assertNoPortCollisions({ s1: 'h:7101', s2: 'h:7111' }, 1);
+  const colliding = () => assertNoPortCollisions({ s1: 'h:7101', s2: 'h:7111' }, 2);
+  expect(colliding).toThrow('h:7111 would be the address of s2 and s1');
 });

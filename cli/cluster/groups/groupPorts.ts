@@ -14,40 +14,43 @@ export const groupPortOffset = 10;
 const portMax = 65_535;
 
 /** Returns the port of a group. Groups are numbered from 1. */
-export function groupPort(port: number, number: number): number {
-  return port + (number - 1) * groupPortOffset;
+export function groupPort(port: number, groupNumber: number): number {
+  return port + (groupNumber - 1) * groupPortOffset;
 }
 
 /** Returns a server's address in a group. Throws a {@link Refusal} if the port is out of range. */
-export function groupAddress(address: Address, number: number): Address {
-  const port = groupPort(address.port, number);
+export function groupAddress(address: Address, groupNumber: number): Address {
+  const port = groupPort(address.port, groupNumber);
   if (port <= portMax) return { ...address, port };
-  const why = `port ${port} would be above ${portMax}`;
-  throw new Refusal(`${addressText(address)} leaves no room for group ${number}: ${why}`);
+  const reason = `port ${port} would be above ${portMax}`;
+  throw new Refusal(`${addressText(address)} leaves no room for group ${groupNumber}: ${reason}`);
 }
 
 /** Applies {@link groupAddress} to all servers. */
 export function groupAddresses(
   servers: Readonly<Record<ServerId, string>>,
-  number: number,
+  groupNumber: number,
 ): Readonly<Record<ServerId, string>> {
   const entries = Object.entries(servers).map(([id, text]) => {
     const address = parseAddress(text);
-    return [id, address === undefined ? text : addressText(groupAddress(address, number))];
+    return [id, address === undefined ? text : addressText(groupAddress(address, groupNumber))];
   });
   return Object.fromEntries(entries);
 }
 
 /** Throws a {@link Refusal} if two servers would have the same address in any groups. */
-export function assertApart(servers: Readonly<Record<ServerId, string>>, groups: number): void {
-  const taken = new Map<string, string>();
-  for (let number = 1; number <= groups; number++) {
-    for (const [id, address] of Object.entries(groupAddresses(servers, number))) {
-      const other = taken.get(address);
-      taken.set(address, id);
-      if (other === undefined || other === id) continue;
-      const why = `each additional group uses a port ${groupPortOffset} above the previous one`;
-      throw new Refusal(`${address} would be the address of ${other} and ${id}: ${why}`);
+export function assertNoPortCollisions(
+  servers: Readonly<Record<ServerId, string>>,
+  groups: number,
+): void {
+  const ownerByAddress = new Map<string, string>();
+  for (let groupNumber = 1; groupNumber <= groups; groupNumber++) {
+    for (const [id, address] of Object.entries(groupAddresses(servers, groupNumber))) {
+      const owner = ownerByAddress.get(address);
+      ownerByAddress.set(address, id);
+      if (owner === undefined || owner === id) continue;
+      const reason = `each additional group uses a port ${groupPortOffset} above the previous one`;
+      throw new Refusal(`${address} would be the address of ${owner} and ${id}: ${reason}`);
     }
   }
 }

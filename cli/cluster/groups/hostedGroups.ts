@@ -7,10 +7,10 @@ import type { KvGroupOptions } from '../../../services/kv/kvServerOptions.js';
 import { inspectGroups } from '../../../services/kv/nodeKvFolder.js';
 import { addressText } from '../../optionValues.js';
 import { Refusal, refuse } from '../../refusal.js';
-import { foreignFolder } from '../foundCluster.js';
+import { validateFolderOwner } from '../foundCluster.js';
 import { groupAddress, groupAddresses } from './groupPorts.js';
 
-interface FirstServer {
+interface FirstGroupOptions {
   readonly id: ServerId;
   readonly cluster: string;
   readonly data: string;
@@ -29,12 +29,12 @@ export async function hostedGroups({
   data,
   servers = {},
   listen,
-}: FirstServer): Promise<readonly KvGroupOptions[]> {
+}: FirstGroupOptions): Promise<readonly KvGroupOptions[]> {
   const groups = await promisify(inspectGroups)(data).catch(refuse);
   return groups.map(({ number, folder, content }) => {
-    const wanted = { id, cluster: `${firstGroup(cluster)}/${number}` };
-    const foreign = foreignFolder(folder, content, wanted);
-    if (foreign !== undefined) throw new Refusal(foreign);
+    const expected = { id, cluster: `${firstGroup(cluster)}/${number}` };
+    const ownerError = validateFolderOwner(folder, content, expected);
+    if (ownerError !== undefined) throw new Refusal(ownerError);
     return {
       cluster: content.cluster,
       servers: groupAddresses(servers, number),

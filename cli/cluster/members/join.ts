@@ -22,7 +22,7 @@ import { Refusal, refuse } from '../../refusal.js';
 import { groupAddress, groupAddresses } from '../groups/groupPorts.js';
 import { type ProtectionOptions, tlsPathsOf, tokenIn } from '../protection.js';
 
-export interface JoinOptions extends ProtectionOptions {
+export interface JoinClusterOptions extends ProtectionOptions {
   readonly id: ServerId;
   readonly cluster: string;
   readonly data: string;
@@ -33,71 +33,76 @@ export interface JoinOptions extends ProtectionOptions {
   readonly password?: string | undefined;
 }
 
-const answerMsMax = 10_000;
-const retryMs = 50;
+const responseTimeoutMs = 10_000;
+const retryDelayMs = 50;
 
 /**
  * Initializes an empty folder, including the additional groups that the same processes host.
  * Rejects with a {@link Refusal}, without changing anything, if the server cannot join.
  */
-export async function join(options: JoinOptions): Promise<void> {
-  const { report, plan } = await asked(options);
-  const others = [...sharedGroups(report, plan)].map((number) => inGroup(options, number));
+export async function prepareJoin(options: JoinClusterOptions): Promise<void> {
+  const { report, plan } = await fetchMembership(options);
+  const otherGroups = [...colocatedGroups(report, plan)].map((number) =>
+    optionsForGroup(options, number),
+  );
   const reports = [
     report,
-    ...(await Promise.all(others.map(async (one) => (await asked(one)).report))),
+    ...(await Promise.all(
+      otherGroups.map(async (groupOptions) => (await fetchMembership(groupOptions)).report),
+    )),
   ];
-  const all = [options, ...others];
-  for (const [i, one] of all.entries()) {
-    const flaw = flawAmong(reports[i]!, one);
-    if (flaw !== undefined) throw new Refusal(flaw);
+  const allGroups = [options, ...otherGroups];
+  for (const [i, groupOptions] of allGroups.entries()) {
+    const error = validateJoin(reports[i]!, groupOptions);
+    if (error !== undefined) throw new Refusal(error);
   }
   // The first group is written last, so its presence implies that the others are complete.
-  for (const { id, cluster, data } of all.toReversed()) {
+  for (const { id, cluster, data } of allGroups.toReversed()) {
     await joinServer({ id, cluster, store: walStore({ disk: nodeDisk(data) }) }).catch(refuse);
   }
 }
 
 /** Returns the numbers of the additional groups that the first group's processes also host. */
-function sharedGroups(
+function colocatedGroups(
   { members }: MembersReport,
   plan: ShardConfiguration | undefined,
 ): ReadonlySet<number> {
   const groups = { ...plan?.leaving, ...plan?.groups };
-  const shared = Object.entries(groups).flatMap(([name, servers]) => {
+  const numbers = Object.entries(groups).flatMap(([name, servers]) => {
     const number = groupNumber(name);
-    const places = Object.values(
+    const addresses = Object.values(
       groupAddresses(Object.fromEntries(members.map(({ id, address }) => [id, address])), number),
     );
-    return number > 1 && places.some((place) => servers.includes(place)) ? number : [];
+    return number > 1 && addresses.some((address) => servers.includes(address)) ? number : [];
   });
-  return new Set(shared);
+  return new Set(numbers);
 }
 
 /** Returns the same server's options for another group. */
-function inGroup(options: JoinOptions, number: number): JoinOptions {
+function optionsForGroup(options: JoinClusterOptions, number: number): JoinClusterOptions {
   const { cluster, data, join: servers, address } = options;
   return {
     ...options,
     cluster: groupName(cluster, number),
     data: groupFolder(data, number),
-    join: servers.map((one) => groupAddress(one, number)),
+    join: servers.map((server) => groupAddress(server, number)),
     address: groupAddresses({ own: address }, number)['own']!,
   };
 }
 
 /** Returns an error message if the cluster would reject this id or address. */
-function flawAmong(
+function validateJoin(
   { members, retired }: MembersReport,
-  { id, address, cluster }: JoinOptions,
+  { id, address, cluster }: JoinClusterOptions,
 ): string | undefined {
   const example = `"raftchart member replace ${id} NEW=${address}"`;
   if (retired.includes(id)) {
     return `${id} was removed from cluster ${cluster}, and ids cannot be reused; choose a new --id`;
   }
   if (members.some((member) => member.id === id)) {
-    const lost = `if it has lost its folder, start it here under a new --id, then ${example}`;
-    return `${id} is a member of cluster ${cluster} already; ${lost}`;
+    const lostDataAdvice =
+      `if it has lost its folder, ` + `start it here under a new --id, then ${example}`;
+    return `${id} is a member of cluster ${cluster} already; ${lostDataAdvice}`;
   }
   const owner = members.find((member) => member.address === address);
   if (owner === undefined) return undefined;
@@ -105,21 +110,23 @@ function flawAmong(
 }
 
 /** Fetches the membership and the shard plan from the first server that responds. */
-async function asked(options: JoinOptions) {
-  const port = portTo(options);
+async function fetchMembership(options: JoinClusterOptions) {
+  const port = openClientPort(options);
   try {
-    const report = decodeReport(await answerOf(port, options, 'members', new Uint8Array()));
+    const report = decodeReport(await requestWithRetry(port, options, 'members', new Uint8Array()));
     const isFirst = groupNumber(options.cluster) === 1;
-    const status = isFirst ? await answerOf(port, options, 'query', slotCodec.statusQuery) : none;
+    const status = isFirst
+      ? await requestWithRetry(port, options, 'query', slotCodec.statusQuery)
+      : emptyBytes;
     return { report, plan: (slotCodec.readAnswer(status) as ShardStatus | undefined)?.plan };
   } finally {
     await promisify((done: () => void) => port.close(done))();
   }
 }
 
-const none = new Uint8Array();
+const emptyBytes = new Uint8Array();
 
-function portTo(options: JoinOptions): TcpClientPort {
+function openClientPort(options: JoinClusterOptions): TcpClientPort {
   const { cluster, join: servers, password, plainTextBeyondLoopback } = options;
   const tls = tlsPathsOf(options);
   const token = tokenIn(options.clientTokenFile) ?? (tls === undefined ? password : undefined);
@@ -137,41 +144,41 @@ function portTo(options: JoinOptions): TcpClientPort {
 }
 
 /** Retries a request until a server responds, all addresses have failed, or it times out. */
-function answerOf(
+function requestWithRetry(
   port: TcpClientPort,
-  { join: addresses }: JoinOptions,
+  { join: addresses }: JoinClusterOptions,
   kind: 'members' | 'query',
   bytes: Uint8Array,
 ): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
-    const refusals = new Map<string, string>();
-    let isOver = false;
-    const giveUp = (): void => {
-      isOver = true;
+    const errorByPeer = new Map<string, string>();
+    let hasFailed = false;
+    const fail = (): void => {
+      hasFailed = true;
       clearTimeout(timer);
-      const reasons = [...refusals].map(([peer, reason]) => `${peer}: ${reason}`).join('; ');
-      const silent = `no response from ${addresses.map(addressText).join(', ')}`;
-      reject(new Refusal(`cannot reach any server of --join: ${reasons || silent}`));
+      const reasons = [...errorByPeer].map(([peer, reason]) => `${peer}: ${reason}`).join('; ');
+      const timeoutText = `no response from ${addresses.map(addressText).join(', ')}`;
+      reject(new Refusal(`cannot reach any server of --join: ${reasons || timeoutText}`));
     };
-    const timer = setTimeout(giveUp, answerMsMax);
+    const timer = setTimeout(fail, responseTimeoutMs);
     port.notices$.subscribe((notice) => {
       if (notice.type !== 'refused') return;
-      refusals.set(notice.peer, notice.reason.replace(/; trying the next server$/u, ''));
-      if (refusals.size >= addresses.length) giveUp();
+      errorByPeer.set(notice.peer, notice.reason.replace(/; trying the next server$/u, ''));
+      if (errorByPeer.size >= addresses.length) fail();
     });
-    const ask = (): void => {
+    const send = (): void => {
       const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
-      port.request(request, (answer) => {
+      port.request(request, (response) => {
         // The server was unreachable; the retry goes to the next one.
-        if (answer.type === 'notDone' && !isOver) {
-          setTimeout(ask, retryMs);
+        if (response.type === 'notDone' && !hasFailed) {
+          setTimeout(send, retryDelayMs);
           return;
         }
         clearTimeout(timer);
-        if (answer.type === 'done') resolve(answer.bytes);
-        else reject(new Refusal(answer.type === 'threw' ? answer.message : answer.reason));
+        if (response.type === 'done') resolve(response.bytes);
+        else reject(new Refusal(response.type === 'threw' ? response.message : response.reason));
       });
     };
-    ask();
+    send();
   });
 }

@@ -7,21 +7,21 @@ import { eventually } from '../../../properties/support/eventually.js';
 import { type CommandRun, Workplace } from '../../commandRun.fixture.js';
 import { freePorts } from '../../freePorts.js';
 import { addressesValue } from '../../optionValues.js';
-import { askRedis } from '../askRedis.js';
-import { printed } from '../printed.fixture.js';
-import { ServedCluster, type ServedServer } from '../serveRun.fixture.js';
+import { sendRedisCommands } from '../askRedis.js';
+import { outputOf } from '../printed.fixture.js';
+import { ServeCluster, type ServeClusterMember } from '../serveRun.fixture.js';
 import { changeMembers, listMembers } from './member.js';
 
 const loopback = '127.0.0.1';
 
-let place: Workplace;
-let cluster: ServedCluster;
+let workspace: Workplace;
+let cluster: ServeCluster;
 /** The Raft and Redis ports of s4, and a port on which nothing listens. */
 let ports: readonly [raft: number, redis: number, unused: number];
 
 beforeAll(async () => {
-  place = new Workplace();
-  cluster = await ServedCluster.of(place, 3);
+  workspace = new Workplace();
+  cluster = await ServeCluster.create(workspace, 3);
   for (const server of cluster.servers) cluster.serve(server);
   await cluster.leader();
   ports = (await freePorts(3)) as unknown as typeof ports;
@@ -29,23 +29,38 @@ beforeAll(async () => {
 
 afterAll(async () => {
   cluster.closeClients();
-  await place.remove();
+  await workspace.remove();
 });
 
-const at = (port: number) => `${loopback}:${port}`;
+const addressAt = (port: number) => `${loopback}:${port}`;
 const options = () => ({ connect: addressesValue(cluster.connect) });
 
-const changed = (change: MembersChange) => printed(() => changeMembers(change, options()));
-const list = () => printed(() => listMembers({ ...options(), json: true }));
+const applyChange = (change: MembersChange) => outputOf(() => changeMembers(change, options()));
+const list = () => outputOf(() => listMembers({ ...options(), json: true }));
 
 /** Starts a server with `--join`. */
-function joins(id: string, [raft, redis]: readonly number[], ...words: string[]): CommandRun {
-  const known = cluster.servers.map(({ raftPort }) => at(raftPort)).join();
-  const own = [`--id=${id}`, `--data=${id}`, `--redis=${at(redis!)}`, `--listen=${at(raft!)}`];
-  return place.run('serve', `--join=${known}`, ...own, '--election-timeout-ms=1500', ...words);
+function startJoining(
+  id: string,
+  [raft, redis]: readonly number[],
+  ...extraArgs: string[]
+): CommandRun {
+  const contacts = cluster.servers.map(({ raftPort }) => addressAt(raftPort)).join();
+  const serverArgs = [
+    `--id=${id}`,
+    `--data=${id}`,
+    `--redis=${addressAt(redis!)}`,
+    `--listen=${addressAt(raft!)}`,
+  ];
+  return workspace.run(
+    'serve',
+    `--join=${contacts}`,
+    ...serverArgs,
+    '--election-timeout-ms=1500',
+    ...extraArgs,
+  );
 }
 
-async function refusalOf(run: CommandRun): Promise<string> {
+async function expectError(run: CommandRun): Promise<string> {
   expect(await run.ended).toBe(1);
   expect(run.stderr).toMatch(/^raftchart: [^\n]+\n$/u);
   return run.stderr;
@@ -54,20 +69,25 @@ async function refusalOf(run: CommandRun): Promise<string> {
 describe('an invalid membership change', () => {
   it('is rejected with a one-line reason, and changes nothing', async () => {
     const before = JSON.parse(await list());
-    const [s1, s2, s3] = cluster.servers as [ServedServer, ServedServer, ServedServer];
-    const s4 = at(ports[2]);
-    const refusals: readonly (readonly [MembersChange, RegExp])[] = [
+    const [s1, s2, s3] = cluster.servers as [
+      ServeClusterMember,
+      ServeClusterMember,
+      ServeClusterMember,
+    ];
+    const s4 = addressAt(ports[2]);
+    const invalidChanges: readonly (readonly [MembersChange, RegExp])[] = [
       [{ remove: ['s1', 's2', 's3'] }, /the last one cannot be removed/u],
       [{ remove: ['s9'] }, /^s9 is no member: these are s1, s2, s3$/u],
       [{ add: { s4 } }, /^s4 at .* cannot be added: it does not answer: ECONNREFUSED$/u],
-      [{ add: { s4: at(s2.raftPort) } }, /is the address of s2; give s4 another/u],
+      [{ add: { s4: addressAt(s2.raftPort) } }, /is the address of s2; give s4 another/u],
       [{ add: { s3: s4 } }, /^s3 is a member already/u],
-      [{ move: { s3: at(s1.raftPort) } }, /is the address of s1; give s3 another/u],
+      [{ move: { s3: addressAt(s1.raftPort) } }, /is the address of s1; give s3 another/u],
     ];
-    for (const [change, reason] of refusals) expect(await changed(change)).toMatch(reason);
+    for (const [change, reason] of invalidChanges)
+      expect(await applyChange(change)).toMatch(reason);
     const stale = JSON.stringify({ remove: [s3.id], ifIndex: before.index + 1 });
-    const where = { host: loopback, port: s1.redisPort };
-    const [reply] = await askRedis(where, [['RAFTCHART', 'CHANGE', stale]]);
+    const address = { host: loopback, port: s1.redisPort };
+    const [reply] = await sendRedisCommands(address, [['RAFTCHART', 'CHANGE', stale]]);
     expect(reply).toMatchObject({
       type: 'error',
       text: expect.stringContaining('the members have changed meanwhile'),
@@ -77,10 +97,20 @@ describe('an invalid membership change', () => {
 
   it('is rejected for a server of another cluster', async () => {
     const [raft, redis] = ports;
-    const own = [`--servers=s4=${at(raft)}`, `--redis=${at(redis)}`, '--data=other'];
-    const other = place.run('serve', '--id=s4', '--cluster=other', '--bootstrap', ...own);
+    const serverArgs = [
+      `--servers=s4=${addressAt(raft)}`,
+      `--redis=${addressAt(redis)}`,
+      '--data=other',
+    ];
+    const other = workspace.run(
+      'serve',
+      '--id=s4',
+      '--cluster=other',
+      '--bootstrap',
+      ...serverArgs,
+    );
     await other.printed(/leader in term/u);
-    const refusal = await changed({ add: { s4: at(raft) } });
+    const refusal = await applyChange({ add: { s4: addressAt(raft) } });
     expect(refusal).toMatch(/^s4 at .* cannot be added: .*belongs to cluster "other"/u);
     other.signal('SIGTERM');
     expect(await other.ended).toBe(0);
@@ -88,50 +118,54 @@ describe('an invalid membership change', () => {
 });
 
 describe('a server that has lost its folder', () => {
-  let lost: ServedServer;
+  let lost: ServeClusterMember;
 
   it('cannot vote or bootstrap under its old id, and gets advice on how to return', async () => {
     const leader = await cluster.leader();
     lost = cluster.servers.find((server) => server !== leader)!;
     lost.run!.signal('SIGKILL');
     await lost.run!.ended;
-    rmSync(path.join(place.folder, lost.id), { recursive: true });
+    rmSync(path.join(workspace.folder, lost.id), { recursive: true });
 
-    const joining = joins(lost.id, [lost.raftPort, lost.redisPort]);
-    const remedy = `raftchart member replace ${lost.id} NEW=${at(lost.raftPort)}`;
-    expect(await refusalOf(joining)).toContain(remedy);
-    const founded = cluster.serve(lost);
+    const joining = startJoining(lost.id, [lost.raftPort, lost.redisPort]);
+    const remedy = `raftchart member replace ${lost.id} NEW=${addressAt(lost.raftPort)}`;
+    expect(await expectError(joining)).toContain(remedy);
+    const bootstrapped = cluster.serve(lost);
     await eventually(() => {
-      for (const run of [founded, leader.run!])
+      for (const run of [bootstrapped, leader.run!])
         expect(run.stderr).toMatch(/its folder was emptied or replaced; .* member replace/u);
     });
-    expect(founded.stdout).not.toMatch(/leader in|leads/u);
-    founded.signal('SIGTERM');
-    await founded.ended;
+    expect(bootstrapped.stdout).not.toMatch(/leader in|leads/u);
+    bootstrapped.signal('SIGTERM');
+    await bootstrapped.ended;
   });
 
   it('is replaced by a new server in one change, while the others continue', async () => {
-    const stay = cluster.servers.filter((server) => server !== lost);
-    await eventually(() => cluster.client(stay[0]!).set('greeting', 'hello'));
-    const joining = joins('s4', ports);
+    const survivors = cluster.servers.filter((server) => server !== lost);
+    await eventually(() => cluster.client(survivors[0]!).set('greeting', 'hello'));
+    const joining = startJoining('s4', ports);
     const [, line = ''] = await joining.printed(/^ {2}raftchart (member add s4=.*)$/mu);
-    expect(line).toContain(`s4=${at(ports[0])} --connect `);
-    const change = { add: { s4: at(ports[0]) }, remove: [lost.id] };
-    const members = [...stay.map(({ id }) => id), 's4'].join(', ');
-    expect(await changed(change)).toMatch(new RegExp(`^done: the members are ${members}$`, 'mu'));
-    expect(await changed(change)).toBe(`already done: the members are ${members}`);
+    expect(line).toContain(`s4=${addressAt(ports[0])} --connect `);
+    const change = { add: { s4: addressAt(ports[0]) }, remove: [lost.id] };
+    const members = [...survivors.map(({ id }) => id), 's4'].join(', ');
+    expect(await applyChange(change)).toMatch(
+      new RegExp(`^done: the members are ${members}$`, 'mu'),
+    );
+    expect(await applyChange(change)).toBe(`already done: the members are ${members}`);
     const s4 = cluster.client({ ...lost, redisPort: ports[1] });
     await eventually(async () => expect(await s4.get('greeting')).toBe('hello'));
-    expect(await changed({ add: { [lost.id]: at(ports[2]) } })).toMatch(/an id is used once/u);
+    expect(await applyChange({ add: { [lost.id]: addressAt(ports[2]) } })).toMatch(
+      /an id is used once/u,
+    );
   });
 
   it('exits with 0 when it is removed, and again whenever it is started', async () => {
     const leader = await cluster.leader();
-    expect(await changed({ remove: [leader.id] })).toContain('done: the members are');
+    expect(await applyChange({ remove: [leader.id] })).toContain('done: the members are');
     expect(await leader.run!.ended).toBe(0);
     expect(leader.run!.stderr).toContain('was removed from its cluster');
-    const again = joins(leader.id, [leader.raftPort, leader.redisPort]);
-    expect(await again.ended).toBe(0);
-    expect(again.stderr).toContain('was removed from its cluster');
+    const restarted = startJoining(leader.id, [leader.raftPort, leader.redisPort]);
+    expect(await restarted.ended).toBe(0);
+    expect(restarted.stderr).toContain('was removed from its cluster');
   });
 });

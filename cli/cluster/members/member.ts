@@ -5,34 +5,40 @@
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import { repeatUntilAborted } from '../../polling.js';
 import { Refusal } from '../../refusal.js';
-import { progressLines } from '../../terminal/progressLines.js';
+import { createProgressPrinter } from '../../terminal/progressLines.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
-import { askRedis } from '../askRedis.js';
-import { changeIn, type GroupOptions, groupsOf } from '../groups/groupsOf.js';
-import { changeText, membersDocument, membersTable } from './membersReport.js';
-import { isSettled, type MembersView, membersView, named, votersIn } from './membersView.js';
+import { sendRedisCommands } from '../askRedis.js';
+import { changeForGroup, type GroupOptions, selectGroups } from '../groups/groupsOf.js';
+import { changeProgressText, membersDocument, membersTable } from './membersReport.js';
+import {
+  fetchMembersView,
+  groupArgs,
+  isSettled,
+  type MembersView,
+  targetVoters,
+} from './membersView.js';
 
 export interface MemberOptions extends GroupOptions {
   /** Prints one JSON document with the final membership. */
   readonly json?: boolean;
 }
 
-const pollMs = 200;
+const pollIntervalMs = 200;
 /** The CLI's exit code for an operation that neither succeeded nor failed. */
-const undecidedCode = 3;
+const undecidedExitCode = 3;
 
 /** Prints the members, and what a change in progress waits for. Rejects with a {@link Refusal}. */
 export async function listMembers(options: MemberOptions): Promise<void> {
   const views = new Map<string | undefined, MembersView>();
-  for (const group of await groupsOf(options)) {
-    views.set(group, await membersView({ ...options, group }));
+  for (const group of await selectGroups(options)) {
+    views.set(group, await fetchMembersView({ ...options, group }));
   }
   if (options.json === true) return printDocument(views);
   for (const [group, view] of views) {
     if (views.size > 1) console.log(`group ${group}`);
     for (const line of membersTable(view)) console.log(line);
-    const text = changeText(view);
-    if (text !== undefined) console.log(`a change to ${votersIn(view).join(', ')}: ${text}`);
+    const text = changeProgressText(view);
+    if (text !== undefined) console.log(`a change to ${targetVoters(view).join(', ')}: ${text}`);
   }
 }
 
@@ -42,18 +48,19 @@ export async function listMembers(options: MemberOptions): Promise<void> {
  * wait.
  */
 export async function changeMembers(change: MembersChange, options: MemberOptions): Promise<void> {
-  const stop = new StopSignals();
+  const stopSignals = new StopSignals();
   const views = new Map<string | undefined, MembersView>();
   try {
-    const groups = await groupsOf(options);
+    const groups = await selectGroups(options);
     for (const group of groups) {
-      const [own, name] = groups.length === 1 ? [change, ''] : [changeIn(group, change), group];
-      const view = await changeGroup(own, { ...options, group }, stop.signal, name);
+      const [groupChange, name] =
+        groups.length === 1 ? [change, ''] : [changeForGroup(group, change), group];
+      const view = await changeGroup(groupChange, { ...options, group }, stopSignals.signal, name);
       views.set(group, view);
     }
     if (options.json === true) printDocument(views);
   } finally {
-    stop.forget();
+    stopSignals.forget();
   }
 }
 
@@ -71,40 +78,53 @@ async function changeGroup(
   signal: AbortSignal,
   name: string | undefined,
 ): Promise<MembersView> {
-  const before = await membersView(options);
-  const isOld = isWanted(before, change);
-  const index = isOld ? before.index : await begin(change, before, options);
-  const after = await settled(index, options, signal);
-  if (!isWanted(after, change)) throw new Refusal(`the change was reverted: ${whoIn(after)}`);
-  const done = isOld && isSettled(before) ? 'already done' : 'done';
-  const words = [name || [], done, whoIn(after)].flat();
-  if (options.json !== true) console.log(words.join(': '));
+  const before = await fetchMembersView(options);
+  const isRequested = reflectsChange(before, change);
+  const index = isRequested ? before.index : await startChange(change, before, options);
+  const after = await waitUntilSettled(index, options, signal);
+  if (!reflectsChange(after, change))
+    throw new Refusal(`the change was reverted: ${describeMembers(after)}`);
+  const outcome = isRequested && isSettled(before) ? 'already done' : 'done';
+  const parts = [name || [], outcome, describeMembers(after)].flat();
+  if (options.json !== true) console.log(parts.join(': '));
   return after;
 }
 
-const whoIn = (view: MembersView): string => `the members are ${votersIn(view).join(', ')}`;
+const describeMembers = (view: MembersView): string =>
+  `the members are ${targetVoters(view).join(', ')}`;
 
 /**
  * Returns whether the membership reflects `change`, or will once the change in progress completes.
  */
-function isWanted(view: MembersView, { add = {}, remove = [], move = {} }: MembersChange): boolean {
-  const voters = votersIn(view);
-  const isAt = ([id, address]: readonly [string, string]): boolean =>
-    voters.includes(id) && view.members.some((one) => one.id === id && one.address === address);
-  const isGone = (id: string): boolean =>
+function reflectsChange(
+  view: MembersView,
+  { add = {}, remove = [], move = {} }: MembersChange,
+): boolean {
+  const voters = targetVoters(view);
+  const isVoterAt = ([id, address]: readonly [string, string]): boolean =>
+    voters.includes(id) &&
+    view.members.some((member) => member.id === id && member.address === address);
+  const isRemoved = (id: string): boolean =>
     !voters.includes(id) &&
-    (view.retired.includes(id) || view.members.some((one) => one.id === id));
-  return [...Object.entries(add), ...Object.entries(move)].every(isAt) && remove.every(isGone);
+    (view.retired.includes(id) || view.members.some((member) => member.id === id));
+  return (
+    [...Object.entries(add), ...Object.entries(move)].every(isVoterAt) && remove.every(isRemoved)
+  );
 }
 
 /** Starts the change, and returns its log index. */
-async function begin(
+async function startChange(
   change: MembersChange,
   { from, index: ifIndex }: MembersView,
   { password, group }: MemberOptions,
 ): Promise<number> {
-  const order = ['RAFTCHART', 'CHANGE', JSON.stringify({ ...change, ifIndex }), ...named(group)];
-  const [reply] = await askRedis(from, [order], password);
+  const command = [
+    'RAFTCHART',
+    'CHANGE',
+    JSON.stringify({ ...change, ifIndex }),
+    ...groupArgs(group),
+  ];
+  const [reply] = await sendRedisCommands(from, [command], password);
   if (reply!.type === 'text') return Number(reply!.text);
   throw new Refusal(
     reply!.type === 'error' ? reply!.text.replace(/^ERR /u, '') : 'unexpected reply',
@@ -112,22 +132,28 @@ async function begin(
 }
 
 /** Waits until a membership at `index` or later has settled, and prints the progress. */
-async function settled(
+async function waitUntilSettled(
   index: number,
   options: MemberOptions,
   signal: AbortSignal,
 ): Promise<MembersView> {
-  const say = options.json === true ? () => {} : progressLines();
-  const isOver = new AbortController();
-  let end: MembersView | undefined;
-  await repeatUntilAborted(pollMs, AbortSignal.any([signal, isOver.signal]), async () => {
-    const view = await membersView(options);
-    const text = view.index < index ? 'the change is being logged' : changeText(view);
-    if (text !== undefined) return say(text);
-    end = view;
-    isOver.abort();
+  const printProgress = options.json === true ? () => {} : createProgressPrinter();
+  const completion = new AbortController();
+  let finalView: MembersView | undefined;
+  await repeatUntilAborted(
+    pollIntervalMs,
+    AbortSignal.any([signal, completion.signal]),
+    async () => {
+      const view = await fetchMembersView(options);
+      const text = view.index < index ? 'the change is being logged' : changeProgressText(view);
+      if (text !== undefined) return printProgress(text);
+      finalView = view;
+      completion.abort();
+    },
+  );
+  if (finalView !== undefined) return finalView;
+  const advice = 'see "raftchart member list", or repeat the command to wait for it';
+  throw new Refusal(`the change continues in the background; ${advice}`, {
+    exitCode: undecidedExitCode,
   });
-  if (end !== undefined) return end;
-  const how = 'see "raftchart member list", or repeat the command to wait for it';
-  throw new Refusal(`the change continues in the background; ${how}`, { exitCode: undecidedCode });
 }

@@ -7,19 +7,19 @@ import type { MemberOptions } from './member.js';
 
 type Addresses = Readonly<Record<ServerId, string>>;
 
-const newcomer = 'id and address of a server started with "raftchart serve --join"';
+const newServerHelp = 'id and address of a server started with "raftchart serve --join"';
 
 /** `addConnectOptions` adds the options for reaching the servers. */
-export function addMember(
+export function addMemberCommands(
   raftchart: Command,
   actions: Actions,
-  reaching: (command: Command) => Command,
+  addConnectOptions: (command: Command) => Command,
 ): void {
   const member = raftchart
     .command('member')
     .description('show or change the members of a running cluster');
-  const one = (name: string, description: string): Command =>
-    reaching(member.command(name).description(description))
+  const subcommand = (name: string, description: string): Command =>
+    addConnectOptions(member.command(name).description(description))
       .option('--json', 'print the final membership as one JSON document')
       .option(
         '--group <name>',
@@ -27,24 +27,24 @@ export function addMember(
           'these servers',
         groupValue,
       );
-  one('list', 'list the members and their replication lag').action((options: MemberOptions) =>
-    actions.listMembers(options),
+  subcommand('list', 'list the members and their replication lag').action(
+    (options: MemberOptions) => actions.listMembers(options),
   );
-  one('add', 'add a server: it catches up as a learner, and then votes')
-    .argument('<id=host:port>', newcomer, serversValue)
+  subcommand('add', 'add a server: it catches up as a learner, and then votes')
+    .argument('<id=host:port>', newServerHelp, serversValue)
     .action((add: Addresses, options: MemberOptions) => actions.changeMembers({ add }, options));
-  one('remove', 'remove a server permanently; its id cannot be reused')
+  subcommand('remove', 'remove a server permanently; its id cannot be reused')
     .argument('<id>', 'the server to remove', serverIdValue)
     .action((id: ServerId, options: MemberOptions) =>
       actions.changeMembers({ remove: [id] }, options),
     );
-  one('replace', 'replace a server, lost or running, with a new one in a single change')
+  subcommand('replace', 'replace a server, lost or running, with a new one in a single change')
     .argument('<id>', 'the server to remove', serverIdValue)
-    .argument('<id=host:port>', newcomer, serversValue)
+    .argument('<id=host:port>', newServerHelp, serversValue)
     .action((id: ServerId, add: Addresses, options: MemberOptions) =>
       actions.changeMembers({ add, remove: [id] }, options),
     );
-  one('move', 'change the address of a server')
+  subcommand('move', 'change the address of a server')
     .argument('<id=host:port>', 'the server, and its new address', serversValue)
     .action((move: Addresses, options: MemberOptions) => actions.changeMembers({ move }, options));
 }

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { FollowerStatus } from '../../../actors/observing/status.js';
-import { changeText, membersDocument, membersTable } from './membersReport.js';
+import { changeProgressText, membersDocument, membersTable } from './membersReport.js';
 import type { MembersView } from './membersView.js';
 
-const follower = (changes: Partial<FollowerStatus>): FollowerStatus => ({
+const follower = (overrides: Partial<FollowerStatus>): FollowerStatus => ({
   state: 'replicating',
   matchIndex: 5,
   lagEntries: 0,
@@ -11,7 +11,7 @@ const follower = (changes: Partial<FollowerStatus>): FollowerStatus => ({
   lagMs: 0,
   silentMs: 0,
   snapshotOffset: undefined,
-  ...changes,
+  ...overrides,
 });
 
 const settled: MembersView = {
@@ -30,7 +30,7 @@ const settled: MembersView = {
   followers: { s2: follower({ lagEntries: 3, lagMs: 12.4 }) },
 };
 const s4 = { id: 's4', address: 'four:7101', role: 'learner' } as const;
-const learning: MembersView = {
+const withLearner: MembersView = {
   ...settled,
   members: [...settled.members, s4],
   wanted: ['s1', 's2', 's4'],
@@ -38,7 +38,7 @@ const learning: MembersView = {
 
 describe('the members of a cluster', () => {
   it('are a table, with dashes for unknown values', () => {
-    expect(membersTable(learning)).toEqual([
+    expect(membersTable(withLearner)).toEqual([
       'SERVER  ADDRESS    ROLE     LAG  LAG MS',
       's1      one:7101   leader     -       -',
       's2      two:7101   voter      3      12',
@@ -58,21 +58,23 @@ describe('the members of a cluster', () => {
 });
 
 describe('a change in progress', () => {
-  const text = (changes: Partial<FollowerStatus>) =>
-    changeText({ ...learning, followers: { s4: follower(changes) } });
+  const text = (overrides: Partial<FollowerStatus>) =>
+    changeProgressText({ ...withLearner, followers: { s4: follower(overrides) } });
 
   it('reports what it waits for', () => {
     expect(text({ lagEntries: 812 })).toBe('s4 is receiving the log: 812 entries to go');
     expect(text({ snapshotOffset: 12_345_678 })).toBe('s4 is receiving a snapshot: 12.3 MB so far');
     expect(text({ silentMs: 9_000 })).toBe('s4 does not respond: is it running?');
-    expect(changeText(learning)).toBe('s4 is receiving the log');
+    expect(changeProgressText(withLearner)).toBe('s4 is receiving the log');
     const joint = { ...settled, wanted: ['s1'] };
-    expect(changeText(joint)).toBe('waiting for the old and the new members to confirm the change');
+    expect(changeProgressText(joint)).toBe(
+      'waiting for the old and the new members to confirm the change',
+    );
     const uncommitted = { ...settled, isCommitted: false };
-    expect(changeText(uncommitted)).toBe('waiting for a majority to commit the change');
+    expect(changeProgressText(uncommitted)).toBe('waiting for a majority to commit the change');
   });
 
   it('is over once the final configuration is committed', () => {
-    expect(changeText(settled)).toBe(undefined);
+    expect(changeProgressText(settled)).toBe(undefined);
   });
 });

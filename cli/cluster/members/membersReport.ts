@@ -14,13 +14,15 @@ export function membersTable({ members, leaderId, followers }: MembersView): str
     const shownRole = id === leaderId ? 'leader' : role;
     return [id, address, shownRole, ...figures.map((figure) => String(figure ?? '-'))];
   });
-  const left = ['SERVER', 'ADDRESS', 'ROLE'].map((title) => ({ title, align: 'left' }) as const);
-  const right = ['LAG', 'LAG MS'].map((title) => ({ title, align: 'right' }) as const);
-  return textTable([...left, ...right], rows);
+  const leftColumns = ['SERVER', 'ADDRESS', 'ROLE'].map(
+    (title) => ({ title, align: 'left' }) as const,
+  );
+  const rightColumns = ['LAG', 'LAG MS'].map((title) => ({ title, align: 'right' }) as const);
+  return textTable([...leftColumns, ...rightColumns], rows);
 }
 
 /** Describes what the change in progress waits for. Returns undefined if there is none. */
-export function changeText(view: MembersView): string | undefined {
+export function changeProgressText(view: MembersView): string | undefined {
   if (isSettled(view)) return undefined;
   const { members, wanted, followers } = view;
   const learners = members.filter(({ role }) => role === 'learner');

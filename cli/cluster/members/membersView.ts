@@ -9,7 +9,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { KvReport } from '../../../services/kv/kvReport.js';
 import { addressText } from '../../optionValues.js';
 import { Refusal } from '../../refusal.js';
-import { askRedis, assertNoError } from '../askRedis.js';
+import { assertNoError, sendRedisCommands } from '../askRedis.js';
 import type { GroupOptions } from '../groups/groupsOf.js';
 import type { RedisReply } from '../redisReplies.js';
 
@@ -20,43 +20,48 @@ export interface MembersView extends MembersReport {
   readonly followers: Readonly<Record<ServerId, FollowerStatus>>;
 }
 
-const answerMs = 2_000;
+const replyTimeoutMs = 2_000;
 
 /** Queries all servers. Rejects with a {@link Refusal} if none responds. */
-export async function membersView(options: GroupOptions): Promise<MembersView> {
+export async function fetchMembersView(options: GroupOptions): Promise<MembersView> {
   const { connect } = options;
-  const asked = await Promise.allSettled(connect.map((address) => viewOf(address, options)));
-  const views = asked.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-  const [best] = views.sort((a, b) => b.index - a.index || sizeOf(b) - sizeOf(a));
+  const results = await Promise.allSettled(
+    connect.map((address) => fetchViewFrom(address, options)),
+  );
+  const views = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+  const [best] = views.sort((a, b) => b.index - a.index || followerCount(b) - followerCount(a));
   if (best !== undefined) return best;
-  throw (asked.find((one) => one.status === 'rejected') as PromiseRejectedResult).reason;
+  throw (results.find((result) => result.status === 'rejected') as PromiseRejectedResult).reason;
 }
 
 /** Only a leader reports followers. */
-const sizeOf = ({ followers }: MembersView): number => Object.keys(followers).length;
+const followerCount = ({ followers }: MembersView): number => Object.keys(followers).length;
 
 /**
  * Returns the optional group argument of a command. Servers of earlier releases do not accept one.
  */
-export const named = (group: string | undefined): readonly string[] =>
+export const groupArgs = (group: string | undefined): readonly string[] =>
   group === undefined ? [] : [group];
 
-async function viewOf(from: Address, { password, group }: GroupOptions): Promise<MembersView> {
+async function fetchViewFrom(
+  from: Address,
+  { password, group }: GroupOptions,
+): Promise<MembersView> {
   const commands = [
-    ['RAFTCHART', 'MEMBERS', ...named(group)],
-    ['RAFTCHART', 'STATUS', ...named(group)],
+    ['RAFTCHART', 'MEMBERS', ...groupArgs(group)],
+    ['RAFTCHART', 'STATUS', ...groupArgs(group)],
   ];
-  const [members, status] = await askRedis(from, commands, password, answerMs);
+  const [members, status] = await sendRedisCommands(from, commands, password, replyTimeoutMs);
   if (members!.type === 'error' && /unknown (?:sub)?command/u.test(members!.text)) {
-    const which = `the server at ${addressText(from)}`;
-    throw new Refusal(`${which} runs a release without membership changes; upgrade it first`);
+    const serverLabel = `the server at ${addressText(from)}`;
+    throw new Refusal(`${serverLabel} runs a release without membership changes; upgrade it first`);
   }
   assertNoError(from, members!);
-  const { followers } = parsed(status!) as KvReport;
-  return { ...(parsed(members!) as MembersReport), from, followers };
+  const { followers } = parseJsonReply(status!) as KvReport;
+  return { ...(parseJsonReply(members!) as MembersReport), from, followers };
 }
 
-function parsed(reply: RedisReply): unknown {
+function parseJsonReply(reply: RedisReply): unknown {
   return JSON.parse(reply.type === 'bytes' ? new TextDecoder().decode(reply.bytes) : '{}');
 }
 
@@ -66,7 +71,7 @@ export function isSettled({ wanted, isCommitted }: MembersReport): boolean {
 }
 
 /** Returns the voters as they will be once any change in progress completes. */
-export function votersIn({ members, wanted }: MembersReport): readonly ServerId[] {
+export function targetVoters({ members, wanted }: MembersReport): readonly ServerId[] {
   if (wanted.length > 0) return wanted;
   return members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 }

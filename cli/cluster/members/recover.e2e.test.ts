@@ -10,19 +10,19 @@ import { type RecoverOptions, recover } from './recover.js';
 
 const servers = { s1: 'h:1', s2: 'h:2', s3: 'h:3' };
 
-let place: Workplace;
+let workspace: Workplace;
 let folder: string;
 
 beforeEach(async () => {
-  place = new Workplace();
-  folder = path.join(place.folder, 's1');
+  workspace = new Workplace();
+  folder = path.join(workspace.folder, 's1');
   await promisify(foundKvServer)({ id: 's1', cluster: 'north', servers, folder });
 });
 
-afterEach(() => place.remove());
+afterEach(() => workspace.remove());
 
 /** Runs `recover`, and returns its output and error message. */
-async function outcome(options: Partial<RecoverOptions> = {}) {
+async function runRecover(options: Partial<RecoverOptions> = {}) {
   const lines: string[] = [];
   const log = vi.spyOn(console, 'log').mockImplementation((line: string) => void lines.push(line));
   try {
@@ -34,13 +34,13 @@ async function outcome(options: Partial<RecoverOptions> = {}) {
   }
 }
 
-const content = () =>
+const folderFiles = () =>
   readdirSync(folder).map((name) => [name, readFileSync(path.join(folder, name), 'latin1')]);
 
 describe('raftchart recover', () => {
   it('reports the state and the possible loss, and changes nothing by default', async () => {
-    const before = content();
-    const { text, refusal } = await outcome();
+    const before = folderFiles();
+    const { text, refusal } = await runRecover();
     for (const fact of [
       /^server s1 of cluster north, in .*s1$/mu,
       /^ {2}last written {2}2\d{3}-\d\d-\d\d \d\d:\d\d:\d\d UTC$/mu,
@@ -52,57 +52,59 @@ describe('raftchart recover', () => {
     ])
       expect(text).toMatch(fact);
     expect(refusal).toMatch(/^nothing was changed; .* --accept-loss$/u);
-    expect(content()).toEqual(before);
+    expect(folderFiles()).toEqual(before);
   });
 
   it('applies to every group in the folder', async () => {
-    const own = { id: 's1', cluster: 'north/2', servers, folder: groupFolder(folder, 2) };
-    await promisify(foundKvServer)(own);
-    expect((await outcome()).text).toContain('server s1 of cluster north/2, in');
-    const { text } = await outcome({ acceptLoss: true, json: true });
+    const secondGroup = { id: 's1', cluster: 'north/2', servers, folder: groupFolder(folder, 2) };
+    await promisify(foundKvServer)(secondGroup);
+    expect((await runRecover()).text).toContain('server s1 of cluster north/2, in');
+    const { text } = await runRecover({ acceptLoss: true, json: true });
     expect(JSON.parse(text)).toMatchObject({
       cluster: 'north',
       isAlone: true,
       groups: [{ cluster: 'north/2', isAlone: true }],
     });
-    expect((await outcome()).text.match(/^s1 is the only member/gmu)).toHaveLength(2);
+    expect((await runRecover()).text.match(/^s1 is the only member/gmu)).toHaveLength(2);
   });
 
   it('makes the server the only member, and is idempotent', async () => {
     for (const _time of ['first', 'second']) {
-      const { text, refusal } = await outcome({ acceptLoss: true });
+      const { text, refusal } = await runRecover({ acceptLoss: true });
       expect(refusal).toBe(undefined);
       expect(text).toContain('s1 is the only member. Start it as before');
     }
-    expect((await outcome()).text).toMatch(/^ {2}members {7}s1$/mu);
+    expect((await runRecover()).text).toMatch(/^ {2}members {7}s1$/mu);
   });
 
   it('has a JSON form', async () => {
-    const found = { cluster: 'north', server: 's1', term: 1, lastIndex: 1, commitIndex: 0 };
-    const first = await outcome({ json: true });
-    expect(JSON.parse(first.text)).toMatchObject({ ...found, isAlone: false });
+    const expected = { cluster: 'north', server: 's1', term: 1, lastIndex: 1, commitIndex: 0 };
+    const first = await runRecover({ json: true });
+    expect(JSON.parse(first.text)).toMatchObject({ ...expected, isAlone: false });
     expect(first.refusal).toContain('nothing was changed');
-    const second = await outcome({ json: true, acceptLoss: true });
-    expect(JSON.parse(second.text)).toMatchObject({ ...found, isAlone: true });
+    const second = await runRecover({ json: true, acceptLoss: true });
+    expect(JSON.parse(second.text)).toMatchObject({ ...expected, isAlone: true });
   });
 
   it('rejects a folder that is empty, in use or damaged, in one line', async () => {
-    const nowhere = path.join(place.folder, 'nowhere');
-    expect((await outcome({ data: nowhere, acceptLoss: true })).refusal).toContain(
+    const emptyFolder = path.join(workspace.folder, 'nowhere');
+    expect((await runRecover({ data: emptyFolder, acceptLoss: true })).refusal).toContain(
       'holds no server',
     );
-    expect(readdirSync(place.folder)).toEqual(['s1']);
-    mkdirSync(nowhere);
-    expect((await outcome({ data: nowhere })).refusal).toContain('holds no server');
+    expect(readdirSync(workspace.folder)).toEqual(['s1']);
+    mkdirSync(emptyFolder);
+    expect((await runRecover({ data: emptyFolder })).refusal).toContain('holds no server');
 
     const release = await promisify(nodeDisk(folder).prepare.bind(nodeDisk(folder)))();
-    expect((await outcome({ acceptLoss: true })).refusal).toContain('a server is running on');
+    expect((await runRecover({ acceptLoss: true })).refusal).toContain('a server is running on');
     await new Promise<void>((resolve) => release(resolve));
 
     const log = path.join(folder, 'wal-0000000001.log');
     const bytes = readFileSync(log);
     bytes[600]! ^= 1;
     writeFileSync(log, bytes);
-    expect((await outcome({ acceptLoss: true })).refusal).toMatch(/wal-0000000001\.log, byte \d+/u);
+    expect((await runRecover({ acceptLoss: true })).refusal).toMatch(
+      /wal-0000000001\.log, byte \d+/u,
+    );
   });
 });

@@ -15,7 +15,7 @@ import { folderContent } from '../foundCluster.js';
 import {
   adviceLines,
   lossLines,
-  nextLines,
+  nextStepLines,
   recoveryDocument,
   type SurveyedFolder,
   surveyLines,
@@ -37,40 +37,45 @@ export interface RecoverOptions {
 export async function recover({ data, acceptLoss = false, json }: RecoverOptions): Promise<void> {
   const groups = await promisify(inspectGroups)(data).catch(refuse);
   const folders = [data, ...groups.map(({ folder }) => folder)];
-  const found: SurveyedFolder[] = [];
+  const surveys: SurveyedFolder[] = [];
   for (const folder of folders) {
-    found.push({ folder, survey: await surveyed(folder), writtenMs: await writtenMsOf(folder) });
+    surveys.push({
+      folder,
+      survey: await surveyRecoverable(folder),
+      writtenMs: await lastWrittenMs(folder),
+    });
   }
-  const isDone = acceptLoss || found.every(({ survey }) => isAlone(survey));
-  for (const one of found) await recoverGroup(one, acceptLoss, json === true ? () => {} : say);
+  const isDone = acceptLoss || surveys.every(({ survey }) => isAlone(survey));
+  for (const group of surveys)
+    await recoverGroup(group, acceptLoss, json === true ? () => {} : printLines);
   if (json === true) {
-    const [first, ...others] = found.map((one) => recoveryDocument(one, isDone));
+    const [first, ...others] = surveys.map((group) => recoveryDocument(group, isDone));
     console.log(JSON.stringify(others.length === 0 ? first : { ...first, groups: others }));
   }
   if (isDone) return;
   throw new Refusal('nothing was changed; to do it, repeat the command with --accept-loss');
 }
 
-function say(lines: readonly string[]): void {
+function printLines(lines: readonly string[]): void {
   for (const line of lines) console.log(line);
 }
 
 async function recoverGroup(
-  found: SurveyedFolder,
+  surveyed: SurveyedFolder,
   acceptLoss: boolean,
-  tell: (lines: readonly string[]) => void,
+  print: (lines: readonly string[]) => void,
 ): Promise<void> {
-  const { folder, survey } = found;
-  tell(surveyLines(found));
+  const { folder, survey } = surveyed;
+  print(surveyLines(surveyed));
   if (!isAlone(survey)) {
-    tell(lossLines(found));
-    if (!acceptLoss) return tell(adviceLines(found));
+    print(lossLines(surveyed));
+    if (!acceptLoss) return print(adviceLines(surveyed));
     await promisify(recoverAlone)(walStore({ disk: nodeDisk(folder) }), survey).catch(refuse);
   }
-  tell(nextLines(found));
+  print(nextStepLines(surveyed));
 }
 
-async function surveyed(folder: string): Promise<Survey> {
+async function surveyRecoverable(folder: string): Promise<Survey> {
   // Checked first, because the survey would create a missing folder.
   const content = await folderContent(folder);
   const survey =
@@ -80,13 +85,13 @@ async function surveyed(folder: string): Promise<Survey> {
   if (survey === undefined) {
     throw new Refusal(`${folder} holds no server; name the folder of a surviving one with --data`);
   }
-  const objection = objectionToRecovery(survey);
-  if (objection === undefined) return survey;
-  throw new Refusal(`${objection}; recover the cluster from the folder of a member`);
+  const rejection = objectionToRecovery(survey);
+  if (rejection === undefined) return survey;
+  throw new Refusal(`${rejection}; recover the cluster from the folder of a member`);
 }
 
 /** Returns the latest modification time of the log and snapshot files. */
-async function writtenMsOf(folder: string): Promise<number> {
+async function lastWrittenMs(folder: string): Promise<number> {
   const files = (await readdir(folder)).filter((name) => /\.(log|snap)$/u.test(name));
   const times = files.map(async (name) => (await stat(join(folder, name))).mtimeMs);
   return Math.max(0, ...(await Promise.all(times)));

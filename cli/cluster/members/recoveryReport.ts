@@ -1,7 +1,7 @@
 /** What `recover` says of a folder, and of what becomes of it: for people, and for programs. */
 import type { Survey } from '../../../actors/membership/survey.js';
 import { serversOf } from '../../../machines/configuration.js';
-import { wrapped } from '../../terminal/wrapped.js';
+import { wrapText } from '../../terminal/wrapped.js';
 
 /** A folder, its survey, and its last modification time in ms since the Unix epoch. */
 export interface SurveyedFolder {
@@ -27,17 +27,21 @@ export function surveyLines({ folder, survey, writtenMs }: SurveyedFolder): stri
 export function lossLines({ survey }: SurveyedFolder): string[] {
   const { identity, last, commitIndex } = survey;
   const id = identity.serverId;
-  const first = commitIndex + 1;
-  const uncertain = first === last.index ? `entry ${first}` : `entries ${first} to ${last.index}`;
+  const firstUncertain = commitIndex + 1;
+  const uncertain =
+    firstUncertain === last.index
+      ? `entry ${firstUncertain}`
+      : `entries ${firstUncertain} to ${last.index}`;
   return [
     '',
     `If ${id} continues alone`,
-    ...item(`entries after ${last.index} are lost, even if they were acknowledged to clients`),
-    ...(first > last.index
+    ...bullet(`entries after ${last.index} are lost, even if they were acknowledged to clients`),
+    ...(firstUncertain > last.index
       ? []
-      : item(`${uncertain} will be committed, even if clients were notified of a failure`)),
-    ...item(
-      `${othersIn(survey)} can never come back under the same id; new servers can join ${id}`,
+      : bullet(`${uncertain} will be committed, even if clients were notified of a failure`)),
+    ...bullet(
+      `${otherMembersText(survey)} can never come back ` +
+        `under the same id; new servers can join ${id}`,
     ),
   ];
 }
@@ -48,31 +52,31 @@ export function adviceLines({ survey }: SurveyedFolder): string[] {
   return [
     '',
     'First',
-    ...item('look for the other folders: nothing is lost if a majority of the servers can start'),
-    ...item(
+    ...bullet('look for the other folders: nothing is lost if a majority of the servers can start'),
+    ...bullet(
       'of several folders, recover the one whose last entry has the highest term, and ' +
         'among those the highest index',
     ),
-    ...item(
-      `remove the old folders of ${othersIn(survey)}: if a majority of them starts while ` +
+    ...bullet(
+      `remove the old folders of ${otherMembersText(survey)}: if a majority of them starts while ` +
         `${id} is down, they revive the old cluster beside this one`,
     ),
   ];
 }
 
 /** Lists the steps after the recovery. */
-export function nextLines({ survey }: SurveyedFolder): string[] {
+export function nextStepLines({ survey }: SurveyedFolder): string[] {
   return [
     '',
-    ...wrapped(
+    ...wrapText(
       `${survey.identity.serverId} is the only member. Start it as before, with "raftchart ` +
         'serve". Then start new servers with "raftchart serve --join", which says how to add them.',
     ),
   ];
 }
 
-function item(text: string): string[] {
-  return wrapped(`- ${text}`, '  ');
+function bullet(text: string): string[] {
+  return wrapText(`- ${text}`, '  ');
 }
 
 /** Returns the JSON form of the report. `isAlone`: whether the server is now the only member. */
@@ -93,7 +97,7 @@ export function recoveryDocument(surveyed: SurveyedFolder, isAlone: boolean): ob
   };
 }
 
-function othersIn({ identity, configuration }: Survey): string {
+function otherMembersText({ identity, configuration }: Survey): string {
   const others = serversOf(configuration).filter((id) => id !== identity.serverId);
   return others.join(others.length === 2 ? ' and ' : ', ');
 }

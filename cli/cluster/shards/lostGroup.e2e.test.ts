@@ -12,7 +12,7 @@ import { foundKvServer } from '../../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../../services/kv/nodeKvServer.js';
 import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
 import { freePorts } from '../../freePorts.js';
-import { printed } from '../printed.fixture.js';
+import { outputOf } from '../printed.fixture.js';
 import { changeShards, showShards } from './shards.js';
 
 const host = '127.0.0.1';
@@ -23,11 +23,16 @@ let ports: readonly number[];
 
 /** Starts a group's only server, and bootstraps it first if `isNew`. */
 async function start(cluster: string, isNew = true): Promise<void> {
-  const at = 2 * ['main', 'main/2', 'main/3'].indexOf(cluster);
-  const servers = { s1: `${host}:${ports[at]}` };
-  const own = { id: 's1', cluster, servers, folder: path.join(folder, String(at)) };
-  if (isNew) await promisify(foundKvServer)(own);
-  const server = kvServer({ ...own, redisPort: ports[at + 1]! });
+  const portIndex = 2 * ['main', 'main/2', 'main/3'].indexOf(cluster);
+  const servers = { s1: `${host}:${ports[portIndex]}` };
+  const serverOptions = {
+    id: 's1',
+    cluster,
+    servers,
+    folder: path.join(folder, String(portIndex)),
+  };
+  if (isNew) await promisify(foundKvServer)(serverOptions);
+  const server = kvServer({ ...serverOptions, redisPort: ports[portIndex + 1]! });
   running.set(cluster, server);
   await promisify((done: (error?: Error) => void) => server.start(done))();
 }
@@ -54,15 +59,18 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const options = (place = 1) => ({ connect: [{ host, port: ports[place]! }] });
-const changed = (event: ShardsEvent, place?: number) =>
-  printed(() => changeShards(event, options(place)));
-const shown = () => printed(() => showShards(options()));
-const join = (): ShardsEvent => ({ type: 'join', groups: { 'main/2': [`${host}:${ports[2]}`] } });
+const options = (portIndex = 1) => ({ connect: [{ host, port: ports[portIndex]! }] });
+const applyChange = (event: ShardsEvent, portIndex?: number) =>
+  outputOf(() => changeShards(event, options(portIndex)));
+const statusOutput = () => outputOf(() => showShards(options()));
+const joinEvent = (): ShardsEvent => ({
+  type: 'join',
+  groups: { 'main/2': [`${host}:${ports[2]}`] },
+});
 
 describe('a separately hosted group', () => {
   it('joins, and receives half of the slots with their keys', async () => {
-    const table = await changed(join());
+    const table = await applyChange(joinEvent());
     expect(table).toMatch(/^main +s1 +8192 /mu);
     expect(table).toMatch(/^main\/2 +s1 +8192 /mu);
     const [client] = clients;
@@ -73,16 +81,18 @@ describe('a separately hosted group', () => {
 
   it('receives no slots while it is down, and its own slots are unavailable', async () => {
     await stop('main/2');
-    const silent = /^main\/2 does not answer: a majority of its servers must be up/u;
-    expect(await changed({ type: 'move', first: 0, last: 9, group: 'main/2' })).toMatch(silent);
-    expect(await changed({ type: 'leave', groups: ['main/2'] })).toMatch(/add --accept-loss/u);
-    expect(await shown()).toMatch(/; 8,192 slots wait for it$/mu);
+    const noResponsePattern = /^main\/2 does not answer: a majority of its servers must be up/u;
+    expect(await applyChange({ type: 'move', first: 0, last: 9, group: 'main/2' })).toMatch(
+      noResponsePattern,
+    );
+    expect(await applyChange({ type: 'leave', groups: ['main/2'] })).toMatch(/add --accept-loss/u);
+    expect(await statusOutput()).toMatch(/; 8,192 slots wait for it$/mu);
     expect(await clients[0]!.get('b')).toBe('b');
   });
 
   it('can be waited for, and a signal ends only the wait', async () => {
     const listeners = process.listenerCount('SIGHUP');
-    const waiting = changed(join());
+    const waiting = applyChange(joinEvent());
     await eventually(() => expect(process.listenerCount('SIGHUP')).toBe(listeners + 1));
     process.emit('SIGHUP');
     expect(await waiting).toMatch(
@@ -93,7 +103,7 @@ describe('a separately hosted group', () => {
 
   it('is abandoned with its keys on --accept-loss, and cannot rejoin', async () => {
     const lost = { type: 'lose', groups: ['main/2'] } as const;
-    expect(await changed(lost)).toMatch(/^main +s1 +16384 /mu);
+    expect(await applyChange(lost)).toMatch(/^main +s1 +16384 /mu);
     const [client] = clients;
     expect(await client!.mget('b', 'a')).toEqual(['b', null]);
     expect(await client!.set('a', 'again')).toBe('OK');
@@ -102,18 +112,18 @@ describe('a separately hosted group', () => {
     other.on('error', () => {});
     clients.push(other);
     await eventually(async () => expect(await other.get('a')).toBe('again'));
-    expect(await changed(join())).toMatch(/main\/2 was given up as lost/u);
+    expect(await applyChange(joinEvent())).toMatch(/main\/2 was given up as lost/u);
   });
 
   it('takes over the plan if the first group is lost', async () => {
     await start('main/3');
-    const joined = await changed({
+    const joined = await applyChange({
       type: 'join',
       groups: { 'main/3': [`${host}:${ports[4]}`] },
     });
     expect(joined).toMatch(/^main\/3 +s1 +8192 /mu);
     await stop('main');
-    const table = await changed({ type: 'lose', groups: ['main'] }, 5);
+    const table = await applyChange({ type: 'lose', groups: ['main'] }, 5);
     expect(table).toMatch(/^main\/3 +s1 +16384 /mu);
     const other = new Redis(ports[5]!);
     other.on('error', () => {});

@@ -7,19 +7,21 @@ import { type CommandRun, Workplace } from '../../commandRun.fixture.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { groupPortOffset } from '../groups/groupPorts.js';
-import { asked, type Outcome } from '../printed.fixture.js';
+import { type CommandResult, runInProcess } from '../printed.fixture.js';
 
-let place: Workplace;
+let workspace: Workplace;
 let port: number;
 let client: Redis;
 let run: CommandRun;
 
 beforeAll(async () => {
-  place = new Workplace();
-  const raft = [0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset);
+  workspace = new Workplace();
+  const raftOffsets = [0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset);
   // Reserves ports for a fourth server, which joins later.
-  port = await freeBasePort([0, 1, 2, 3].flatMap((i) => [i, ...raft.map((offset) => i + offset)]));
-  run = place.run('start', '--groups', '3', '--port', String(port));
+  port = await freeBasePort(
+    [0, 1, 2, 3].flatMap((i) => [i, ...raftOffsets.map((offset) => i + offset)]),
+  );
+  run = workspace.run('start', '--groups', '3', '--port', String(port));
   client = new Redis(port);
   client.on('error', () => {});
   await eventually(async () => {
@@ -30,12 +32,12 @@ beforeAll(async () => {
 
 afterAll(async () => {
   client.disconnect();
-  await place.remove();
+  await workspace.remove();
 });
 
 const connect = () => [0, 1, 2].map((i) => `127.0.0.1:${port + i}`).join(',');
-const shards = (...words: readonly string[]): Promise<Outcome> =>
-  asked('shards', ...words, '--connect', connect());
+const shards = (...args: readonly string[]): Promise<CommandResult> =>
+  runInProcess('shards', ...args, '--connect', connect());
 
 /** Retries, because the command fails while a group elects a leader. */
 function report(): Promise<ShardsReport> {
@@ -62,7 +64,7 @@ describe('three processes with three groups', () => {
       other.disconnect();
     }
     const { groups } = await report();
-    expect(groups.reduce((sum, { keys: some }) => sum + some!, 0)).toBe(100);
+    expect(groups.reduce((sum, { keys: groupKeys }) => sum + groupKeys!, 0)).toBe(100);
   });
 
   it('each lead one group eventually', async () => {
@@ -73,7 +75,7 @@ describe('three processes with three groups', () => {
   });
 
   it('move slots with their keys on request', async () => {
-    const run = place.run('shards', 'move', '0-99', 'main/2', '--connect', connect());
+    const run = workspace.run('shards', 'move', '0-99', 'main/2', '--connect', connect());
     expect(await run.ended, run.stderr).toBe(0);
     const { groups } = await report();
     expect(groups[1]).toMatchObject({ name: 'main/2', slots: 5_561 });
@@ -86,9 +88,9 @@ describe('an invalid change', () => {
     [['move', '0-99', 'main/2'], /^slots 0 to 99 are in main\/2 already$/u],
     [['remove', 'main/9'], /^main\/9 is no group here/u],
     [['remove', 'main/2', '--accept-loss'], /^main\/2 answers: remove it without a loss$/u],
-  ])('is rejected in one line, and changes nothing: %j', async (words, reason) => {
+  ])('is rejected in one line, and changes nothing: %j', async (args, reason) => {
     const { plan } = await report();
-    const { exitCode, stderr } = await shards(...words);
+    const { exitCode, stderr } = await shards(...args);
     expect(exitCode).toBe(1);
     expect(stderr).toMatch(/^raftchart: [^\n]+\n$/u);
     expect(stderr.slice('raftchart: '.length, -1)).toMatch(reason);
@@ -96,8 +98,8 @@ describe('an invalid change', () => {
   });
 
   it('is rejected if the new group is not running', async () => {
-    const [nobody] = await freePorts(1);
-    const { exitCode, stderr } = await shards('add', `main/4=127.0.0.1:${nobody}`);
+    const [unusedPort] = await freePorts(1);
+    const { exitCode, stderr } = await shards('add', `main/4=127.0.0.1:${unusedPort}`);
     expect(exitCode).toBe(1);
     expect(stderr).toMatch(
       /main\/4 at .* does not answer: start its servers first, under that name\n$/u,
@@ -105,32 +107,32 @@ describe('an invalid change', () => {
   });
 
   it('is a usage error if the slot does not exist', async () => {
-    const run = place.run('shards', 'move', '16384', 'main/2', '--connect', connect());
+    const run = workspace.run('shards', 'move', '16384', 'main/2', '--connect', connect());
     expect(await run.ended).toBe(2);
     expect(run.stderr).toContain('Give a slot from 0 to 16383');
   });
 });
 
 describe('commands about servers', () => {
-  const ask = async (...words: readonly string[]): Promise<string> => {
-    const { exitCode, stdout, stderr } = await asked(...words, '--connect', connect());
+  const runOnCluster = async (...args: readonly string[]): Promise<string> => {
+    const { exitCode, stdout, stderr } = await runInProcess(...args, '--connect', connect());
     expect(exitCode, stderr).toBe(0);
     return stdout;
   };
 
   it('apply to each group of a server', async () => {
-    const table = await ask('status');
+    const table = await runOnCluster('status');
     for (const name of ['main', 'main/2', 'main/3']) {
       expect(table.match(new RegExp(`^${name} +127.*s[123]`, 'gmu'))).toHaveLength(3);
     }
-    const snapshots = await ask('snapshot');
+    const snapshots = await runOnCluster('snapshot');
     expect(snapshots.match(/^s[123] in main(?:\/[23])?: a snapshot up to index/gmu)).toHaveLength(
       9,
     );
     await eventually(async () => {
       const { groups } = await report();
       const other = groups[1]!.leaderId === 's1' ? 's2' : 's1';
-      const line = await ask('transfer', '--group', 'main/2', '--to', other);
+      const line = await runOnCluster('transfer', '--group', 'main/2', '--to', other);
       expect(line).toMatch(new RegExp(`^${other} leads in term`, 'u'));
     });
   });
@@ -138,35 +140,40 @@ describe('commands about servers', () => {
   it('replace a server in all groups at once', async () => {
     const [, pid = ''] = await run.printed(/s3 is process (\d+)/u);
     process.kill(Number(pid), 'SIGKILL');
-    const at = (i: number, offset = 0) => `127.0.0.1:${port + i + offset}`;
-    const own = ['--id=s4', '--data=s4', `--redis=${at(3)}`, `--listen=${at(3, raftPortOffset)}`];
-    const joining = place.run('serve', `--join=${at(0, raftPortOffset)}`, ...own);
+    const addressOf = (i: number, offset = 0) => `127.0.0.1:${port + i + offset}`;
+    const serverArgs = [
+      '--id=s4',
+      '--data=s4',
+      `--redis=${addressOf(3)}`,
+      `--listen=${addressOf(3, raftPortOffset)}`,
+    ];
+    const joining = workspace.run('serve', `--join=${addressOf(0, raftPortOffset)}`, ...serverArgs);
     await joining.printed(/Waiting to be added/u);
-    const words = ['member', 'replace', 's3', `s4=${at(3, raftPortOffset)}`];
-    const lines = await ask(...words);
+    const args = ['member', 'replace', 's3', `s4=${addressOf(3, raftPortOffset)}`];
+    const lines = await runOnCluster(...args);
     const done = /^main(?:\/[23])?: done: the members are s1, s2, s4$/gmu;
     expect(lines.match(done)).toHaveLength(3);
-    const fresh = new Redis(port + 3);
-    fresh.on('error', () => {});
+    const newServerClient = new Redis(port + 3);
+    newServerClient.on('error', () => {});
     try {
-      await eventually(async () => expect(await fresh.get('key:7')).toBe('key:7'));
+      await eventually(async () => expect(await newServerClient.get('key:7')).toBe('key:7'));
     } finally {
-      fresh.disconnect();
+      newServerClient.disconnect();
     }
   });
 
   it('remove a server from one group, whose keys it then serves by forwarding', async () => {
-    const line = await ask('member', 'remove', 's2', '--group', 'main/2');
+    const line = await runOnCluster('member', 'remove', 's2', '--group', 'main/2');
     expect(line).toMatch(/^done: the members are s1, s4$/mu);
-    const left = new Redis(port + 1);
-    left.on('error', () => {});
+    const removedServerClient = new Redis(port + 1);
+    removedServerClient.on('error', () => {});
     try {
       const keys = Array.from({ length: 100 }, (_, i) => `key:${i}`);
       await eventually(async () => {
-        expect(await Promise.all(keys.map((key) => left.get(key)))).toEqual(keys);
+        expect(await Promise.all(keys.map((key) => removedServerClient.get(key)))).toEqual(keys);
       });
     } finally {
-      left.disconnect();
+      removedServerClient.disconnect();
     }
   });
 });

@@ -7,24 +7,24 @@ import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js'
 import type { Shards } from '../../../services/shards/shardRanges.js';
 import { repeatUntilAborted } from '../../polling.js';
 import { Refusal } from '../../refusal.js';
-import { progressLines } from '../../terminal/progressLines.js';
+import { createProgressPrinter } from '../../terminal/progressLines.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import type { ServersOptions } from '../serverAnswer.js';
 import { progressText, shardsTable, slotsToMove } from './shardsTable.js';
-import { changePlan, type ShardsView, shardsView } from './shardsView.js';
+import { changePlan, fetchShardsView, type ShardsView } from './shardsView.js';
 
 export interface ShardsOptions extends ServersOptions {
   /** Prints one JSON document with the final state. */
   readonly json?: boolean;
 }
 
-const pollMs = 200;
+const pollIntervalMs = 200;
 /** The CLI's exit code for an operation that neither succeeded nor failed. */
-const undecidedCode = 3;
+const undecidedExitCode = 3;
 
 /** Prints the groups and the moves in progress. Rejects with a {@link Refusal}. */
 export async function showShards(options: ShardsOptions): Promise<void> {
-  print(await shardsView(options), options);
+  printView(await fetchShardsView(options), options);
 }
 
 /**
@@ -32,35 +32,37 @@ export async function showShards(options: ShardsOptions): Promise<void> {
  * Rejects with a {@link Refusal} if the change is invalid or a signal interrupts the wait.
  */
 export async function changeShards(event: ShardsEvent, options: ShardsOptions): Promise<void> {
-  const stop = new StopSignals();
+  const stopSignals = new StopSignals();
   try {
-    const before = await shardsView(options);
-    const isOld = isPlanned(before, event);
-    if (isOld && event.type === 'move' && isThere(before, event)) {
+    const before = await fetchShardsView(options);
+    const isRequested = isPlanned(before, event);
+    if (isRequested && event.type === 'move' && hasArrived(before, event)) {
       throw new Refusal(`${slotsText(event)} in ${event.group} already`);
     }
-    const plan = isOld ? before.plan : await changePlan(event, before, options);
-    print(await settled(plan, options, stop.signal), options);
+    const plan = isRequested ? before.plan : await changePlan(event, before, options);
+    printView(await waitUntilSettled(plan, options, stopSignals.signal), options);
   } finally {
-    stop.forget();
+    stopSignals.forget();
   }
 }
 
-function print({ from: _from, ...report }: ShardsView, { json }: ShardsOptions): void {
+function printView({ from: _from, ...report }: ShardsView, { json }: ShardsOptions): void {
   if (json === true) console.log(JSON.stringify(report));
   else for (const line of shardsTable(report)) console.log(line);
 }
 
 /** Returns whether the plan already reflects `event`, as when the command is repeated. */
 function isPlanned({ groups, left }: ShardsView, event: ShardsEvent): boolean {
-  const isMember = (name: string) => groups.some((one) => one.name === name && !one.isLeaving);
+  const isMember = (name: string) =>
+    groups.some((group) => group.name === name && !group.isLeaving);
   switch (event.type) {
     case 'join':
       return Object.keys(event.groups).every(isMember);
     case 'leave':
     case 'lose':
       return event.groups.every(
-        (name) => left.includes(name) || groups.some((one) => one.name === name && one.isLeaving),
+        (name) =>
+          left.includes(name) || groups.some((group) => group.name === name && group.isLeaving),
       );
     case 'move':
       return groups.some(
@@ -72,7 +74,7 @@ function isPlanned({ groups, left }: ShardsView, event: ShardsEvent): boolean {
   }
 }
 
-function isThere({ groups }: ShardsView, event: Shards & { readonly group: string }): boolean {
+function hasArrived({ groups }: ShardsView, event: Shards & { readonly group: string }): boolean {
   const group = groups.find(({ name }) => name === event.group);
   return group?.ranges.some((range) => isWithin(event, range)) ?? false;
 }
@@ -85,28 +87,34 @@ const slotsText = ({ first, last }: Shards): string =>
   first === last ? `slot ${first} is` : `slots ${first} to ${last} are`;
 
 /** Waits until plan number `plan`, or a later one, has been carried out. */
-async function settled(
+async function waitUntilSettled(
   plan: number,
   options: ShardsOptions,
   signal: AbortSignal,
 ): Promise<ShardsView> {
-  const say = options.json === true ? () => {} : progressLines();
-  const isOver = new AbortController();
+  const printProgress = options.json === true ? () => {} : createProgressPrinter();
+  const completion = new AbortController();
   const startedMs = performance.now();
-  let most = 0;
-  let end: ShardsView | undefined;
-  await repeatUntilAborted(pollMs, AbortSignal.any([signal, isOver.signal]), async () => {
-    const view = await shardsView(options);
-    most = Math.max(most, slotsToMove(view));
-    const text =
-      view.plan < plan
-        ? 'the plan is being sent to the groups'
-        : progressText(view, most, performance.now() - startedMs);
-    if (text !== undefined) return say(text);
-    end = view;
-    isOver.abort();
+  let totalSlots = 0;
+  let finalView: ShardsView | undefined;
+  await repeatUntilAborted(
+    pollIntervalMs,
+    AbortSignal.any([signal, completion.signal]),
+    async () => {
+      const view = await fetchShardsView(options);
+      totalSlots = Math.max(totalSlots, slotsToMove(view));
+      const text =
+        view.plan < plan
+          ? 'the plan is being sent to the groups'
+          : progressText(view, totalSlots, performance.now() - startedMs);
+      if (text !== undefined) return printProgress(text);
+      finalView = view;
+      completion.abort();
+    },
+  );
+  if (finalView !== undefined) return finalView;
+  const advice = 'see "raftchart shards status", or repeat the command to wait for it';
+  throw new Refusal(`the slots keep moving in the background; ${advice}`, {
+    exitCode: undecidedExitCode,
   });
-  if (end !== undefined) return end;
-  const how = 'see "raftchart shards status", or repeat the command to wait for it';
-  throw new Refusal(`the slots keep moving in the background; ${how}`, { exitCode: undecidedCode });
 }

@@ -12,23 +12,23 @@ interface RemoveOptions extends ShardsOptions {
 }
 
 /** `addConnectOptions` adds the options for reaching the servers. */
-export function addShards(
+export function addShardsCommands(
   raftchart: Command,
   actions: Actions,
-  reaching: (command: Command) => Command,
+  addConnectOptions: (command: Command) => Command,
 ): void {
   const shards = raftchart
     .command('shards')
     .description('show or change how the keys are divided among groups of servers');
-  const one = (name: string, description: string): Command =>
-    reaching(shards.command(name).description(description)).option(
+  const subcommand = (name: string, description: string): Command =>
+    addConnectOptions(shards.command(name).description(description)).option(
       '--json',
       'print the final state as one JSON document',
     );
-  one('status', 'show the groups, their slots and the moves in progress').action(
+  subcommand('status', 'show the groups, their slots and the moves in progress').action(
     (options: ShardsOptions) => actions.showShards(options),
   );
-  one('add', 'add a running group, and rebalance the slots')
+  subcommand('add', 'add a running group, and rebalance the slots')
     .argument(
       '<name=addresses>',
       'the group and its servers: main/2=host:port,host:port,...',
@@ -37,13 +37,13 @@ export function addShards(
     .action((groups: Groups, options: ShardsOptions) =>
       actions.changeShards({ type: 'join', groups }, options),
     );
-  one('remove', 'move all slots of a group to the others, and remove it')
+  subcommand('remove', 'move all slots of a group to the others, and remove it')
     .argument('<group>', 'name of the group, such as main/2', groupValue)
     .option('--accept-loss', 'the group is permanently lost: abandon its keys')
     .action((group: string, { acceptLoss, ...options }: RemoveOptions) =>
       actions.changeShards({ type: acceptLoss ? 'lose' : 'leave', groups: [group] }, options),
     );
-  one('move', 'move slots to another group; adding or removing a group rebalances all slots')
+  subcommand('move', 'move slots to another group; adding or removing a group rebalances all slots')
     .argument('<slots>', 'a slot or a range, such as 0-99', slotsValue)
     .argument('<group>', 'the destination group', groupValue)
     .action((slots: Shards, group: string, options: ShardsOptions) =>

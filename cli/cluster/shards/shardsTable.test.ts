@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ShardGroupReport } from '../../../services/kv/hosting/shardsReport.js';
 import { progressText, shardsTable } from './shardsTable.js';
 
-const group = (name: string, changes: Partial<ShardGroupReport> = {}): ShardGroupReport => ({
+const group = (name: string, overrides: Partial<ShardGroupReport> = {}): ShardGroupReport => ({
   name,
   servers: ['a:1', 'b:1'],
   leaderId: 's1',
@@ -15,11 +15,11 @@ const group = (name: string, changes: Partial<ShardGroupReport> = {}): ShardGrou
   keys: 12,
   leaving: [],
   waiting: [],
-  ...changes,
+  ...overrides,
 });
 const report = (...groups: ShardGroupReport[]) => ({ plan: 2, groups, left: [] });
 const leaving = [{ to: 'main/2', slots: 300, now: 64 }];
-const silent = group('main/2', {
+const unreachable = group('main/2', {
   error: 'main/2 does not answer',
   leaderId: null,
   slots: null,
@@ -37,7 +37,7 @@ describe('the table of groups', () => {
   });
 
   it('lists what waits for a group without a majority', () => {
-    expect(shardsTable(report(group('main', { leaving }), silent)).slice(2)).toEqual([
+    expect(shardsTable(report(group('main', { leaving }), unreachable)).slice(2)).toEqual([
       'main/2  -           -     -  a:1, b:1',
       'main/2 does not answer; 8,192 slots wait for it',
       '300 slots of main moving to main/2: waiting for that group',
@@ -47,7 +47,7 @@ describe('the table of groups', () => {
 
 it('names the group that a transaction with locked slots waits for', () => {
   const waiting = [{ slots: 2, forMs: 5_400, groups: ['main', 'main/2', 'main/3'] }];
-  const lines = shardsTable(report(group('main', { waiting }), silent));
+  const lines = shardsTable(report(group('main', { waiting }), unreachable));
   expect(lines.at(-1)).toBe(
     '2 slots of main locked for 5 seconds by a transaction, which waits for main/2',
   );
@@ -70,7 +70,7 @@ describe('the progress of a change', () => {
   });
 
   it('names an unreachable group', () => {
-    const text = progressText(report(group('main', { leaving }), silent), 300, 0);
+    const text = progressText(report(group('main', { leaving }), unreachable), 300, 0);
     expect(text).toBe('300 slots to move; main/2 does not answer');
   });
 });

@@ -22,36 +22,43 @@ export function shardsTable({ groups }: ShardsReport): string[] {
     { title: 'KEYS', align: 'right' },
     { title: 'SERVERS', align: 'left' },
   ] as const;
-  const lines = [...silentLines(groups), ...movingLines(groups), ...waitingLines(groups)];
+  const lines = [
+    ...unreachableLines(groups),
+    ...movingLines(groups),
+    ...blockedTransactionLines(groups),
+  ];
   return [...textTable(columns, rows), ...lines];
 }
 
-function silentLines(groups: readonly ShardGroupReport[]): string[] {
+function unreachableLines(groups: readonly ShardGroupReport[]): string[] {
   return groups.flatMap(({ error, slotsPlanned }) =>
     error === null ? [] : `${error}; ${countText(slotsPlanned, 'slot')} wait for it`,
   );
 }
 
 function movingLines(groups: readonly ShardGroupReport[]): string[] {
-  const silent = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
+  const unreachable = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
   return groups.flatMap(({ name, leaving }) =>
     leaving.map(({ to, slots, now }) => {
-      const how = silent.has(to) ? 'waiting for that group' : `${now} of them in flight`;
-      return `${countText(slots, 'slot')} of ${name} moving to ${to}: ${how}`;
+      const progress = unreachable.has(to) ? 'waiting for that group' : `${now} of them in flight`;
+      return `${countText(slots, 'slot')} of ${name} moving to ${to}: ${progress}`;
     }),
   );
 }
 
 /** Describes transactions that wait for an unreachable group or for another transaction. */
-function waitingLines(groups: readonly ShardGroupReport[]): string[] {
-  const silent = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
+function blockedTransactionLines(groups: readonly ShardGroupReport[]): string[] {
+  const unreachable = new Set(groups.flatMap(({ name, error }) => (error === null ? [] : name)));
   return groups.flatMap(({ name, waiting }) =>
-    waiting.map(({ slots, forMs, groups: all }) => {
-      const others = all.filter((group) => group !== name);
-      const awaited = others.filter((group) => silent.has(group));
+    waiting.map(({ slots, forMs, groups: participants }) => {
+      const others = participants.filter((group) => group !== name);
+      const awaited = others.filter((group) => unreachable.has(group));
       const seconds = countText(Math.floor(forMs / 1_000), 'second');
-      const held = `${countText(slots, 'slot')} of ${name} locked for ${seconds} by a transaction`;
-      return `${held}, which waits for ${(awaited.length > 0 ? awaited : others).join(' and ')}`;
+      const lockText =
+        `${countText(slots, 'slot')} of ${name} ` + `locked for ${seconds} by a transaction`;
+      return (
+        `${lockText}, which waits for ` + `${(awaited.length > 0 ? awaited : others).join(' and ')}`
+      );
     }),
   );
 }
@@ -62,18 +69,20 @@ export function slotsToMove({ groups }: ShardsReport): number {
 }
 
 /** Describes what a change waits for. Returns undefined when it is complete. */
-export function progressText(report: ShardsReport, most: number, elapsedMs: number) {
-  const silent = report.groups.find(({ error }) => error !== null);
-  const left = slotsToMove(report);
-  if (silent !== undefined) return `${countText(left, 'slot')} to move; ${silent.error}`;
-  const isEven = report.groups.every(({ slots, slotsPlanned }) => slots === slotsPlanned);
-  const leaver = report.groups.find(({ isLeaving }) => isLeaving);
-  if (left === 0 && !isEven) return 'the plan is being sent to the groups';
+export function progressText(report: ShardsReport, totalSlots: number, elapsedMs: number) {
+  const unreachable = report.groups.find(({ error }) => error !== null);
+  const remainingSlots = slotsToMove(report);
+  if (unreachable !== undefined)
+    return `${countText(remainingSlots, 'slot')} to move; ${unreachable.error}`;
+  const matchesPlan = report.groups.every(({ slots, slotsPlanned }) => slots === slotsPlanned);
+  const leavingGroup = report.groups.find(({ isLeaving }) => isLeaving);
+  if (remainingSlots === 0 && !matchesPlan) return 'the plan is being sent to the groups';
   // A leaving group's servers must keep running until then, or the removal would stall.
-  if (left === 0) return leaver && `the groups confirm that nothing is left in ${leaver.name}`;
-  const moved = Math.max(0, most - left);
-  const text = `${moved.toLocaleString('en-US')} of ${countText(most, 'slot')} moved`;
+  if (remainingSlots === 0)
+    return leavingGroup && `the groups confirm that nothing is left in ${leavingGroup.name}`;
+  const moved = Math.max(0, totalSlots - remainingSlots);
+  const text = `${moved.toLocaleString('en-US')} of ${countText(totalSlots, 'slot')} moved`;
   if (moved === 0) return text;
-  const seconds = Math.ceil((elapsedMs * left) / moved / 1_000);
+  const seconds = Math.ceil((elapsedMs * remainingSlots) / moved / 1_000);
   return `${text}, about ${countText(seconds, 'second')} left`;
 }

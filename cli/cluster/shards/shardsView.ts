@@ -5,7 +5,7 @@ import type { ShardsReport } from '../../../services/kv/hosting/shardsReport.js'
 import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
 import { addressText } from '../../optionValues.js';
 import { Refusal } from '../../refusal.js';
-import { askRedis, assertNoError } from '../askRedis.js';
+import { assertNoError, sendRedisCommands } from '../askRedis.js';
 import type { ServersOptions } from '../serverAnswer.js';
 
 export interface ShardsView extends ShardsReport {
@@ -14,22 +14,22 @@ export interface ShardsView extends ShardsReport {
 }
 
 /** Long, because a group without a majority delays the reply by a few seconds. */
-const answerMs = 10_000;
+const replyTimeoutMs = 10_000;
 
 /**
  * Queries the processes in turn until one responds. Rejects with a {@link Refusal} if none does.
  */
-export async function shardsView({ connect, password }: ServersOptions): Promise<ShardsView> {
-  let first: unknown;
+export async function fetchShardsView({ connect, password }: ServersOptions): Promise<ShardsView> {
+  let firstError: unknown;
   for (const from of connect) {
     try {
-      const report = (await answerTo(from, ['RAFTCHART', 'SHARDS'], password)) as ShardsReport;
+      const report = (await requestJson(from, ['RAFTCHART', 'SHARDS'], password)) as ShardsReport;
       return { ...report, from };
     } catch (error) {
-      first ??= error;
+      firstError ??= error;
     }
   }
-  throw first;
+  throw firstError;
 }
 
 /** Submits a change, and returns the new plan's number. Rejects with a {@link Refusal}. */
@@ -38,20 +38,20 @@ export async function changePlan(
   { from }: ShardsView,
   { password }: ServersOptions,
 ): Promise<number> {
-  const words = ['RAFTCHART', 'PLAN', JSON.stringify(event)];
-  const plan = (await answerTo(from, words, password)) as { readonly number: number };
+  const command = ['RAFTCHART', 'PLAN', JSON.stringify(event)];
+  const plan = (await requestJson(from, command, password)) as { readonly number: number };
   return plan.number;
 }
 
-async function answerTo(
+async function requestJson(
   from: Address,
-  words: readonly string[],
+  command: readonly string[],
   password: string | undefined,
 ): Promise<unknown> {
-  const [reply] = await askRedis(from, [words], password, answerMs);
+  const [reply] = await sendRedisCommands(from, [command], password, replyTimeoutMs);
   if (reply!.type === 'error' && /unknown (?:sub)?command/u.test(reply!.text)) {
-    const which = `the server at ${addressText(from)}`;
-    throw new Refusal(`${which} runs a release without sharding; upgrade it first`);
+    const serverLabel = `the server at ${addressText(from)}`;
+    throw new Refusal(`${serverLabel} runs a release without sharding; upgrade it first`);
   }
   if (reply!.type === 'error') throw new Refusal(reply!.text.replace(/^ERR /u, ''));
   assertNoError(from, reply!);

@@ -11,15 +11,15 @@ import { Keyv } from 'keyv';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { type Id, IllCluster } from './illCluster.fixture.js';
+import { FaultyCluster, type TestServerId } from './illCluster.fixture.js';
 
-let cluster: IllCluster;
-let leader: Id;
+let cluster: FaultyCluster;
+let leader: TestServerId;
 /** The Redis port of a follower, which is not killed. */
 let port: number;
 
 beforeAll(async () => {
-  cluster = await IllCluster.found();
+  cluster = await FaultyCluster.bootstrap();
 });
 afterAll(() => cluster.end());
 
@@ -28,12 +28,12 @@ beforeEach(async () => {
   port = cluster.redisPort(cluster.others(leader)[0]!);
 });
 
-const many = Array.from({ length: 300 }, (_, n) => n);
+const numbers = Array.from({ length: 300 }, (_, n) => n);
 
 /** Kills the leader, and meanwhile calls `put` for every number, retrying on failure. */
 async function throughFailover(put: (n: number) => Promise<unknown>): Promise<void> {
   const killed = cluster.kill(leader);
-  await Promise.all(many.map((n) => eventually(() => put(n))));
+  await Promise.all(numbers.map((n) => eventually(() => put(n))));
   await killed;
 }
 
@@ -50,9 +50,9 @@ describe('keyv', () => {
     const [mine, other] = [keyvOf('mine'), keyvOf('other')];
     await other.set('a', 'stays');
     await throughFailover((n) => mine.set(`k${n}`, n, 600_000));
-    expect(await mine.get(many.map((n) => `k${n}`))).toEqual(many);
+    expect(await mine.get(numbers.map((n) => `k${n}`))).toEqual(numbers);
     await mine.clear();
-    expect(await mine.get(many.map((n) => `k${n}`))).toEqual(many.map(() => undefined));
+    expect(await mine.get(numbers.map((n) => `k${n}`))).toEqual(numbers.map(() => undefined));
     expect(await other.get('a')).toBe('stays');
     await Promise.all([mine.disconnect(), other.disconnect()]);
   });
@@ -63,10 +63,10 @@ describe('cache-manager', () => {
     const keyv = keyvOf('cache');
     const cache = createCache({ stores: [keyv] });
     let computed = 0;
-    const wrapped = () => cache.wrap('answer', () => Promise.resolve(++computed), 600_000);
-    expect([await wrapped(), await wrapped()]).toEqual([1, 1]);
+    const getOrCompute = () => cache.wrap('answer', () => Promise.resolve(++computed), 600_000);
+    expect([await getOrCompute(), await getOrCompute()]).toEqual([1, 1]);
     await throughFailover((n) => cache.set(`k${n}`, { n }));
-    expect(await wrapped()).toBe(1);
+    expect(await getOrCompute()).toBe(1);
     expect(await cache.mget(['k1', 'k2', 'nosuch'])).toEqual([{ n: 1 }, { n: 2 }, undefined]);
     await cache.clear();
     expect(await cache.get('k1')).toBeUndefined();
@@ -83,8 +83,8 @@ describe('connect-redis', () => {
     const session = (n: number) => ({ cookie: { originalMaxAge: 600_000 }, n }) as never;
     await throughFailover((n) => store.set(`s${n}`, session(n)));
     expect(await store.get('s7')).toMatchObject({ n: 7 });
-    expect(await store.length()).toBe(many.length);
-    expect(((await store.all()) as readonly unknown[]).length).toBe(many.length);
+    expect(await store.length()).toBe(numbers.length);
+    expect(((await store.all()) as readonly unknown[]).length).toBe(numbers.length);
     await store.touch('s7', session(7));
     await store.destroy('s7');
     expect(await store.get('s7')).toBeFalsy();
@@ -96,13 +96,13 @@ describe('connect-redis', () => {
 
 const python = '/usr/bin/python3';
 
-async function lacks(module: string): Promise<boolean> {
-  const isThere = await promisify(execFile)(python, ['-c', `import ${module}`]).then(
+async function isModuleMissing(module: string): Promise<boolean> {
+  const isInstalled = await promisify(execFile)(python, ['-c', `import ${module}`]).then(
     () => true,
     () => false,
   );
-  if (!isThere) console.warn(`${python} has no ${module}: skipping its test.`);
-  return !isThere;
+  if (!isInstalled) console.warn(`${python} has no ${module}: skipping its test.`);
+  return !isInstalled;
 }
 
 /**
@@ -116,7 +116,7 @@ async function pythonThroughFailover(program: string): Promise<string> {
 }
 
 /** Python prelude that defines `again`, which retries after a lost connection. */
-const again = `
+const retryPrelude = `
 import sys, threading, redis
 port = int(sys.argv[1])
 def again(run):
@@ -126,9 +126,9 @@ def again(run):
             if 'onnect' not in repr(error) and 'CLUSTERDOWN' not in repr(error): raise
 `;
 
-describe.skipIf(await lacks('redis'))('redis-py', () => {
+describe.skipIf(await isModuleMissing('redis'))('redis-py', () => {
   it('has atomic transactions and WATCH', async () => {
-    const printed = await pythonThroughFailover(`${again}
+    const printed = await pythonThroughFailover(`${retryPrelude}
 client = redis.Redis(port=port)
 print(client.pipeline().set('a', 1).get('a').incr('a').execute(), flush=True)
 for n in range(300): again(lambda: client.pipeline().incr('x').incr('y').execute())
@@ -151,9 +151,9 @@ print(client.get('sum'), list(client.scan_iter('su*')))
   });
 });
 
-describe.skipIf(await lacks('django_redis'))("Django's cache", () => {
+describe.skipIf(await isModuleMissing('django_redis'))("Django's cache", () => {
   it('is kept, counted and cleared', async () => {
-    const printed = await pythonThroughFailover(`${again}
+    const printed = await pythonThroughFailover(`${retryPrelude}
 from django.conf import settings
 place = 'redis://127.0.0.1:%d/0' % port
 backend = {'BACKEND': 'django_redis.cache.RedisCache', 'LOCATION': place}

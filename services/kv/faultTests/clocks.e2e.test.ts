@@ -2,45 +2,46 @@
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { type Id, IllCluster, patientClient } from './illCluster.fixture.js';
+import { FaultyCluster, retryingClient, type TestServerId } from './illCluster.fixture.js';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-let cluster: IllCluster;
-let leader: Id;
+let cluster: FaultyCluster;
+let leader: TestServerId;
 let client: Redis;
 
 beforeAll(async () => {
-  cluster = await IllCluster.found();
+  cluster = await FaultyCluster.bootstrap();
 });
 afterAll(() => cluster.end());
 
 beforeEach(async () => {
   leader = (await cluster.recover()).id;
-  client = patientClient(cluster.redisPort(leader));
+  client = retryingClient(cluster.redisPort(leader));
   await client.flushall();
   return () => client.disconnect();
 });
 
-const jump = (shiftMs: number) => cluster.server(leader).suffers({ type: 'clock', shiftMs });
+const shiftLeaderClock = (shiftMs: number) =>
+  cluster.server(leader).inject({ type: 'clock', shiftMs });
 
 describe('a wall clock', () => {
-  for (const [where, shiftMs] of [
+  for (const [direction, shiftMs] of [
     ['a day ahead', dayMs],
     ['half an hour ahead', dayMs / 48],
     ['half an hour back', -dayMs / 48],
     ['a day back', -dayMs],
   ] as const)
-    it(`of the leader that jumps ${where} does not change when keys expire`, async () => {
+    it(`of the leader that jumps ${direction} does not change when keys expire`, async () => {
       await client.set('brief', 'value', 'PX', 1_000);
       await client.set('long', 'value', 'PX', 60_000);
-      await jump(shiftMs);
+      await shiftLeaderClock(shiftMs);
       expect(await client.get('long')).toBe('value');
       await client.set('later', 'value', 'PX', 60_000);
       expect(await client.get('later')).toBe('value');
       // Uses the followers, since the leader computes TTLs with its wrong clock, as documented.
       for (const id of cluster.others(leader)) {
-        const reader = patientClient(cluster.redisPort(id));
+        const reader = retryingClient(cluster.redisPort(id));
         for (const key of ['long', 'later']) {
           const leftMs = await reader.pttl(key);
           expect(leftMs, `${key} through ${id}`).toBeGreaterThan(30_000);
@@ -54,7 +55,7 @@ describe('a wall clock', () => {
   it('of the leader that jumps a day is logged', async () => {
     await eventually(async () => {
       leader = (await cluster.leader()).id;
-      await jump(dayMs);
+      await shiftLeaderClock(dayMs);
       await client.set('key', 'value');
       expect(cluster.server(leader).stderr).toMatch(
         /the wall clock jumped by -?86(39|40)\d{4} ms; expiries go on as before/u,
@@ -62,36 +63,36 @@ describe('a wall clock', () => {
     });
   });
 
-  for (const [where, shiftMs, said] of [
+  for (const [direction, shiftMs, logText] of [
     ['a day ahead', dayMs, 'ahead of'],
     ['a day back', -dayMs, 'behind'],
   ] as const)
-    it(`that is ${where} at startup does not affect expiry when that server leads`, async () => {
-      const wrong = cluster.others(leader)[0]!;
-      await cluster.kill(wrong);
-      cluster.start(wrong, [], ['env', `CLOCK_SHIFT_MS=${shiftMs}`]);
+    it(`that is ${direction} at startup does not affect expiry once it leads`, async () => {
+      const skewedServer = cluster.others(leader)[0]!;
+      await cluster.kill(skewedServer);
+      cluster.start(skewedServer, [], ['env', `CLOCK_SHIFT_MS=${shiftMs}`]);
       await cluster.caughtUp();
       await client.set('brief', 'value', 'PX', 2_000);
       await client.set('long', 'value', 'PX', 600_000);
       await eventually(async () => {
         const { id } = await cluster.caughtUp();
-        if (id !== wrong) await client.call('RAFTCHART', 'TRANSFER', wrong);
-        expect((await cluster.leader()).id).toBe(wrong);
+        if (id !== skewedServer) await client.call('RAFTCHART', 'TRANSFER', skewedServer);
+        expect((await cluster.leader()).id).toBe(skewedServer);
       });
       await client.set('later', 'value', 'PX', 600_000);
       expect(await client.mget('long', 'later')).toEqual(['value', 'value']);
       await eventually(async () => expect(await client.get('brief')).toBeNull());
       expect(await client.mget('long', 'later')).toEqual(['value', 'value']);
-      expect(cluster.server(wrong).stderr).toMatch(
-        new RegExp(`the wall clock is 86(39|40)\\d{4} ms ${said} the others`, 'u'),
+      expect(cluster.server(skewedServer).stderr).toMatch(
+        new RegExp(`the wall clock is 86(39|40)\\d{4} ms ${logText} the others`, 'u'),
       );
     });
 
   it('of a follower does not affect expiry', async () => {
     const follower = cluster.others(leader)[0]!;
     await client.set('long', 'value', 'PX', 60_000);
-    await cluster.server(follower).suffers({ type: 'clock', shiftMs: 2 * 60_000 });
-    const reader = patientClient(cluster.redisPort(follower));
+    await cluster.server(follower).inject({ type: 'clock', shiftMs: 2 * 60_000 });
+    const reader = retryingClient(cluster.redisPort(follower));
     expect(await reader.get('long')).toBe('value');
     reader.disconnect();
     expect(await client.get('long')).toBe('value');

@@ -10,14 +10,14 @@ import {
 } from '../../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../../cli/freePorts.js';
 import { patienceMs } from '../../../properties/support/eventually.js';
-import { IllServer, type Wrapping } from './illServer.fixture.js';
+import { FaultyServer, type WrapperCommand } from './illServer.fixture.js';
 
 const ids = ['s1', 's2', 's3'] as const;
 /** The minimum election timeout. It is long enough that a busy machine causes no elections. */
 export const electionTimeoutMs = 1_500;
-export type Id = (typeof ids)[number];
+export type TestServerId = (typeof ids)[number];
 
-type LeaderStatus = ServerStatus & { readonly id: Id };
+type LeaderStatus = ServerStatus & { readonly id: TestServerId };
 
 /** Returns a client that never resends a command and does not queue while disconnected. */
 export function redisClient(port: number): Redis {
@@ -37,7 +37,7 @@ export function redisClient(port: number): Redis {
 }
 
 /** Returns a client that reconnects and resends, for idempotent commands. */
-export function patientClient(port: number): Redis {
+export function retryingClient(port: number): Redis {
   const options = { enableReadyCheck: false, disableClientInfo: true, lazyConnect: true };
   const client = new Redis({ host: '127.0.0.1', port, ...options });
   client.on('error', () => {});
@@ -45,21 +45,22 @@ export function patientClient(port: number): Redis {
 }
 
 /** The cluster of one test file, which must call `end`. */
-export class IllCluster {
+export class FaultyCluster {
   readonly ids = ids;
   readonly #root = mkdtempSync(join(tmpdir(), 'raftchart-faulty-'));
   readonly #ports: readonly number[];
-  readonly #servers = new Map<Id, IllServer>();
-  readonly #started: IllServer[] = [];
+  readonly #servers = new Map<TestServerId, FaultyServer>();
+  readonly #allProcesses: FaultyServer[] = [];
 
   /**
    * Bootstraps a cluster, and resolves when all servers follow one leader. `start` overrides how a
    * server is started.
    */
-  static async found(
-    start = (cluster: IllCluster, id: Id): unknown => cluster.start(id, ['--bootstrap']),
-  ): Promise<IllCluster> {
-    const cluster = new IllCluster(await freePorts(ids.length * 2));
+  static async bootstrap(
+    start = (cluster: FaultyCluster, id: TestServerId): unknown =>
+      cluster.start(id, ['--bootstrap']),
+  ): Promise<FaultyCluster> {
+    const cluster = new FaultyCluster(await freePorts(ids.length * 2));
     try {
       for (const id of ids) start(cluster, id);
       await cluster.caughtUp();
@@ -75,16 +76,16 @@ export class IllCluster {
   }
 
   /** Returns a server's default data folder. */
-  folder(id: Id): string {
+  folder(id: TestServerId): string {
     return join(this.#root, id);
   }
 
-  redisPort(id: Id): number {
+  redisPort(id: TestServerId): number {
     return this.#ports[ids.indexOf(id)]!;
   }
 
   /** Returns the arguments of `serve`. Options in `extraArgs` override the defaults. */
-  words(id: Id, more: readonly string[] = []): string[] {
+  serveArgs(id: TestServerId, extraArgs: readonly string[] = []): string[] {
     const raftPorts = this.#ports.slice(ids.length);
     const servers = ids.map((other, i) => `${other}=127.0.0.1:${raftPorts[i]}`);
     return [
@@ -94,25 +95,29 @@ export class IllCluster {
       `--data=${this.folder(id)}`,
       `--redis=127.0.0.1:${this.redisPort(id)}`,
       `--election-timeout-ms=${electionTimeoutMs}`,
-      ...more,
+      ...extraArgs,
     ];
   }
 
   /** Starts a server that is not running, optionally under a wrapper command. */
-  start(id: Id, more: readonly string[] = [], wrapping: Wrapping = []): IllServer {
-    const server = new IllServer(this.words(id, more), wrapping);
+  start(
+    id: TestServerId,
+    extraArgs: readonly string[] = [],
+    wrapperCommand: WrapperCommand = [],
+  ): FaultyServer {
+    const server = new FaultyServer(this.serveArgs(id, extraArgs), wrapperCommand);
     this.#servers.set(id, server);
-    this.#started.push(server);
+    this.#allProcesses.push(server);
     return server;
   }
 
   /** Returns the process that was last started for a server. */
-  server(id: Id): IllServer {
+  server(id: TestServerId): FaultyServer {
     return this.#servers.get(id)!;
   }
 
   /** Sends SIGKILL, and resolves when the process has exited. */
-  kill(id: Id): Promise<void> {
+  kill(id: TestServerId): Promise<void> {
     return this.server(id).kill();
   }
 
@@ -120,23 +125,23 @@ export class IllCluster {
     return (await freePorts(1))[0]!;
   }
 
-  others(id: Id): Id[] {
+  others(id: TestServerId): TestServerId[] {
     return ids.filter((other) => other !== id);
   }
 
   /** Waits until a majority follows one leader, polling only `polledIds`. */
-  leader(among: readonly Id[] = ids): Promise<LeaderStatus> {
-    return this.#poller(among).leader() as Promise<LeaderStatus>;
+  leader(polledIds: readonly TestServerId[] = ids): Promise<LeaderStatus> {
+    return this.#poller(polledIds).leader() as Promise<LeaderStatus>;
   }
 
   /**
    * Waits until a server stays pre-candidate for 20 consecutive polls, so it cannot win an
    * election.
    */
-  async standsInVain(id: Id): Promise<void> {
-    for (let times = 0; times < 20; ) {
+  async waitUntilElectionStalls(id: TestServerId): Promise<void> {
+    for (let consecutivePolls = 0; consecutivePolls < 20; ) {
       const status = await fetchStatus(this.redisPort(id));
-      times = status?.role === 'preCandidate' ? times + 1 : 0;
+      consecutivePolls = status?.role === 'preCandidate' ? consecutivePolls + 1 : 0;
     }
   }
 
@@ -158,8 +163,8 @@ export class IllCluster {
       server.signal('SIGCONT');
       if (!server.isRunning) this.start(id);
       else {
-        await server.disk({ type: 'healthy' });
-        await server.suffers({ type: 'clock', shiftMs: 0 });
+        await server.setDisk({ type: 'healthy' });
+        await server.inject({ type: 'clock', shiftMs: 0 });
       }
     }
     return this.caughtUp();
@@ -169,13 +174,15 @@ export class IllCluster {
    * Returns the longest delay that the real machine caused in these servers since the previous
    * call. A delay near the election timeout can cause elections that the test did not provoke.
    */
-  async hinderedMs(of: readonly Id[]): Promise<number> {
-    return Math.max(...(await Promise.all(of.map((id) => this.server(id).hinderedMs()))));
+  async machineDelayMs(serverIds: readonly TestServerId[]): Promise<number> {
+    return Math.max(
+      ...(await Promise.all(serverIds.map((id) => this.server(id).machineDelayMs()))),
+    );
   }
 
   /** Returns the terms in which any started process logged that it leads. */
   termsLed(): Set<string> {
-    const output = this.#started.map(({ stdout }) => stdout).join('');
+    const output = this.#allProcesses.map(({ stdout }) => stdout).join('');
     return new Set(Array.from(output.matchAll(/: leader in term (\d+)/gu), ([, term]) => term!));
   }
 
@@ -185,8 +192,8 @@ export class IllCluster {
   }
 
   /** Polls only `polledIds`, since a request to a suspended server would block. */
-  #poller(polledIds: readonly Id[]): ClusterPoller {
-    const statusOf = (id: Id) =>
+  #poller(polledIds: readonly TestServerId[]): ClusterPoller {
+    const statusOf = (id: TestServerId) =>
       polledIds.includes(id) ? fetchStatus(this.redisPort(id)) : undefined;
     return new ClusterPoller(() => Promise.all(ids.map(statusOf)), patienceMs);
   }

@@ -20,7 +20,7 @@ export type DiskFault =
   /** Log writes reach the file, but report failure. */
   | { readonly type: 'failingSyncs'; readonly code: string };
 
-export type Fault =
+export type InjectedFault =
   /** Injects nothing; queries the delay that the real machine caused. */
   | { readonly type: 'none' }
   | { readonly type: 'disk'; readonly disk: DiskFault }
@@ -30,49 +30,49 @@ export type Fault =
   | { readonly type: 'clock'; readonly shiftMs: number };
 
 /** A command with arguments that runs `node`, such as `env` or `unshare`. */
-export type Wrapping = readonly string[];
+export type WrapperCommand = readonly string[];
 
 /** A `raftchart serve` process with nodeFaults.mjs preloaded. */
-export class IllServer extends ManagedProcess {
-  #faults = 0;
+export class FaultyServer extends ManagedProcess {
+  #lastMessageNumber = 0;
 
   /** `args` are the arguments of `serve`. */
-  constructor(words: readonly string[], wrapping: Wrapping = []) {
-    const node = [process.execPath, '--import', faultsUrl, mainPath, 'serve', ...words];
-    super([...wrapping, ...node], { env: userEnvironment(), ipc: true });
+  constructor(args: readonly string[], wrapperCommand: WrapperCommand = []) {
+    const node = [process.execPath, '--import', faultsUrl, mainPath, 'serve', ...args];
+    super([...wrapperCommand, ...node], { env: userEnvironment(), ipc: true });
   }
 
   /** Resolves when the fault is active, or, for a stall, when it is over. */
-  async suffers(fault: Fault): Promise<void> {
-    await this.#tell(fault);
+  async inject(fault: InjectedFault): Promise<void> {
+    await this.#sendFault(fault);
   }
 
   /**
    * Returns the longest event-loop or disk delay that the real machine caused since the previous
    * call.
    */
-  hinderedMs(): Promise<number> {
-    return this.#tell({ type: 'none' });
+  machineDelayMs(): Promise<number> {
+    return this.#sendFault({ type: 'none' });
   }
 
-  disk(disk: DiskFault): Promise<void> {
-    return this.suffers({ type: 'disk', disk });
+  setDisk(disk: DiskFault): Promise<void> {
+    return this.inject({ type: 'disk', disk });
   }
 
-  async listens(): Promise<void> {
+  async waitUntilListening(): Promise<void> {
     await this.waitForOutput(/: up; /u, patienceMs);
   }
 
-  #tell(fault: Fault): Promise<number> {
-    const number = ++this.#faults;
+  #sendFault(fault: InjectedFault): Promise<number> {
+    const number = ++this.#lastMessageNumber;
     return new Promise((resolve, reject) => {
-      const heard = (message: unknown): void => {
-        const answer = message as { readonly number: number; readonly ms: number };
-        if (answer.number !== number) return;
-        this.child.off('message', heard);
-        resolve(answer.ms);
+      const onMessage = (message: unknown): void => {
+        const response = message as { readonly number: number; readonly ms: number };
+        if (response.number !== number) return;
+        this.child.off('message', onMessage);
+        resolve(response.ms);
       };
-      this.child.on('message', heard);
+      this.child.on('message', onMessage);
       this.child.send({ number, fault }, (error) => error === null || reject(error));
     });
   }

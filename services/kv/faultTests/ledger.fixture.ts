@@ -5,17 +5,17 @@
 import { type Redis, ReplyError } from 'ioredis';
 import { expect } from 'vitest';
 import { aMoment, eventually } from '../../../properties/support/eventually.js';
-import { type Id, type IllCluster, redisClient } from './illCluster.fixture.js';
+import { type FaultyCluster, redisClient, type TestServerId } from './illCluster.fixture.js';
 
 /** `unknown`: the write was sent, but the connection closed before the reply. */
-export type Fate = 'done' | 'notDone' | 'unknown';
+export type WriteOutcome = 'done' | 'notDone' | 'unknown';
 
-interface Line {
+interface WriteRecord {
   readonly key: string;
-  readonly fate: Fate;
+  readonly outcome: WriteOutcome;
   /** The error message, if the write failed. */
   readonly reason: string;
-  readonly through: Id;
+  readonly serverId: TestServerId;
 }
 
 /** The connection to one server. */
@@ -25,24 +25,24 @@ interface Writer {
 }
 
 /** Shared by all ledgers, so that no key is used twice. */
-let keys = 0;
+let lastKeyNumber = 0;
 
 /** The writes of one test and their outcomes. */
 export class Ledger {
-  readonly lines: Line[] = [];
-  readonly #cluster: IllCluster;
-  readonly #writers = new Map<Id, Writer>();
+  readonly records: WriteRecord[] = [];
+  readonly #cluster: FaultyCluster;
+  readonly #writers = new Map<TestServerId, Writer>();
   #isWriting = false;
   #loops: Promise<void>[] = [];
 
-  constructor(cluster: IllCluster) {
+  constructor(cluster: FaultyCluster) {
     this.#cluster = cluster;
   }
 
   /** Starts a sequential writer on each server, until `stop`. */
-  begin(): void {
+  start(): void {
     this.#isWriting = true;
-    this.#loops = this.#cluster.ids.map((id) => this.#write(id));
+    this.#loops = this.#cluster.ids.map((id) => this.#writeRepeatedly(id));
   }
 
   /** Stops the writers. Writes still in flight become unknown. */
@@ -55,74 +55,77 @@ export class Ledger {
   }
 
   /** Resolves when `count` more writes have been acknowledged. */
-  acknowledged(count: number): Promise<void> {
-    const wanted = this.#count('done') + count;
-    return eventually(() => expect(this.#count('done')).toBeGreaterThanOrEqual(wanted));
+  waitForAcks(count: number): Promise<void> {
+    const targetCount = this.#count('done') + count;
+    return eventually(() => expect(this.#count('done')).toBeGreaterThanOrEqual(targetCount));
   }
 
   /** Stops the writers, and checks all recorded outcomes through every server. */
   async verify(): Promise<void> {
     if (this.#isWriting) await this.stop();
-    const named = this.lines.map(({ key }) => key);
+    const writtenKeys = this.records.map(({ key }) => key);
     expect(this.#count('done')).toBeGreaterThan(0);
     for (const id of this.#cluster.ids) {
       const reader = redisClient(this.#cluster.redisPort(id));
       await reader.connect();
-      const values = await reader.mget(named);
+      const values = await reader.mget(writtenKeys);
       reader.disconnect();
-      const wrong = this.lines.flatMap(({ key, fate, reason, through }, i) => {
-        const isThere = values[i] === key;
-        if (fate === 'unknown' || (fate === 'done') === isThere) return [];
-        return `${key} through ${through} was ${fate} (${reason}), and is there: ${isThere}`;
+      const violations = this.records.flatMap(({ key, outcome, reason, serverId }, i) => {
+        const isPresent = values[i] === key;
+        if (outcome === 'unknown' || (outcome === 'done') === isPresent) return [];
+        return `${key} through ${serverId} was ${outcome} (${reason}), and is there: ${isPresent}`;
       });
-      expect(wrong, `through ${id}`).toEqual([]);
+      expect(violations, `through ${id}`).toEqual([]);
     }
   }
 
   /** Writes one key through a server, and records the outcome. */
-  async write(through: Id, valueBytes = 0): Promise<Line> {
-    const key = `key${++keys}`;
-    const note = (fate: Fate, reason = ''): Line => {
-      const line = { key, fate, reason, through };
-      this.lines.push(line);
-      return line;
+  async write(serverId: TestServerId, valueBytes = 0): Promise<WriteRecord> {
+    const key = `key${++lastKeyNumber}`;
+    const addRecord = (outcome: WriteOutcome, reason = ''): WriteRecord => {
+      const record = { key, outcome, reason, serverId };
+      this.records.push(record);
+      return record;
     };
-    const { client, connected } = this.#writer(through);
+    const { client, connected } = this.#writer(serverId);
     try {
       await connected;
     } catch (error) {
-      return note('notDone', (error as Error).message);
+      return addRecord('notDone', (error as Error).message);
     }
     try {
       await (valueBytes === 0
         ? client.set(key, key)
         : client.mset(key, key, 'ballast', 'b'.repeat(valueBytes)));
-      return note('done');
+      return addRecord('done');
     } catch (error) {
-      return note(error instanceof ReplyError ? 'notDone' : 'unknown', (error as Error).message);
+      return addRecord(
+        error instanceof ReplyError ? 'notDone' : 'unknown',
+        (error as Error).message,
+      );
     }
   }
 
   /** Returns the shared connection to a server, and reconnects if it has closed. */
-  #writer(through: Id): Writer {
-    const before = this.#writers.get(through);
-    if (/^(connecting|connect|ready)$/u.test(before?.client.status ?? '')) return before!;
-    before?.client.disconnect();
-    const client = redisClient(this.#cluster.redisPort(through));
+  #writer(serverId: TestServerId): Writer {
+    const existing = this.#writers.get(serverId);
+    if (/^(connecting|connect|ready)$/u.test(existing?.client.status ?? '')) return existing!;
+    existing?.client.disconnect();
+    const client = redisClient(this.#cluster.redisPort(serverId));
     const writer = { client, connected: client.connect() };
-    this.#writers.set(through, writer);
+    this.#writers.set(serverId, writer);
     return writer;
   }
 
-  async #write(through: Id): Promise<void> {
+  async #writeRepeatedly(serverId: TestServerId): Promise<void> {
     while (this.#isWriting) {
-      await this.write(through);
+      await this.write(serverId);
       // Leaves the cluster capacity for the test's own requests.
       await aMoment();
     }
   }
 
-  #count(fate: Fate): number {
-    return this.lines.filter((line) => line.fate === fate).length;
+  #count(outcome: WriteOutcome): number {
+    return this.records.filter((record) => record.outcome === outcome).length;
   }
 }

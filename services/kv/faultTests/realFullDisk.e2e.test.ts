@@ -8,65 +8,69 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { IllCluster } from './illCluster.fixture.js';
+import { FaultyCluster } from './illCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
 /**
  * Size of a ballast file, which the test deletes to free space. The two initial 16 MiB segments fit
  * beside it.
  */
-const spareBytes = 12 * 1024 * 1024;
-const script =
+const ballastBytes = 12 * 1024 * 1024;
+const mountScript =
   'mount -t tmpfs -o size=52m tmpfs "$0" && ' +
-  `head -c ${spareBytes} /dev/zero > "$0/ballast" && exec "$@"`;
+  `head -c ${ballastBytes} /dev/zero > "$0/ballast" && exec "$@"`;
 /** Returns a wrapper command that mounts a private file system on `folder`. */
 const onSmallDisk = (folder: string): [command: string, ...args: string[]] => [
   'unshare',
   '--mount',
   'sh',
   '-c',
-  script,
+  mountScript,
   folder,
 ];
 
 function canMount(): boolean {
   const folder = mkdtempSync(join(tmpdir(), 'raftchart-mount-'));
-  const [command, ...words] = onSmallDisk(folder);
-  const { status } = spawnSync(command, [...words, 'true']);
+  const [command, ...args] = onSmallDisk(folder);
+  const { status } = spawnSync(command, [...args, 'true']);
   rmSync(folder, { recursive: true });
   return status === 0;
 }
 
-const isPossible = process.platform === 'linux' && canMount();
-if (!isPossible) console.warn('cannot mount a file system here: skipping the full-disk test.');
+const isSupported = process.platform === 'linux' && canMount();
+if (!isSupported) console.warn('cannot mount a file system here: skipping the full-disk test.');
 
-let cluster: IllCluster;
+let cluster: FaultyCluster;
 
 beforeAll(async () => {
-  if (!isPossible) return;
-  cluster = await IllCluster.found((made, id) => {
-    if (id !== 's1') return made.start(id, ['--bootstrap']);
-    mkdirSync(made.folder(id));
-    const data = join(made.folder(id), 'folder');
-    return made.start(id, ['--bootstrap', `--data=${data}`], onSmallDisk(made.folder(id)));
+  if (!isSupported) return;
+  cluster = await FaultyCluster.bootstrap((newCluster, id) => {
+    if (id !== 's1') return newCluster.start(id, ['--bootstrap']);
+    mkdirSync(newCluster.folder(id));
+    const data = join(newCluster.folder(id), 'folder');
+    return newCluster.start(
+      id,
+      ['--bootstrap', `--data=${data}`],
+      onSmallDisk(newCluster.folder(id)),
+    );
   });
 });
 afterAll(async () => {
-  if (isPossible) await cluster.end();
+  if (isSupported) await cluster.end();
 });
 
-it.runIf(isPossible)('a full disk is logged, and loses no data once space is freed', async () => {
+it.runIf(isSupported)('a full disk is logged, and loses no data once space is freed', async () => {
   const server = cluster.server('s1');
   const ledger = new Ledger(cluster);
   for (let i = 0; i < 5; i++) await ledger.write('s2', 4 * 1024 * 1024);
   await eventually(() => expect(server.stderr).toMatch(/the disk has no room: .*; make room/u));
   expect((await cluster.leader(['s2', 's3'])).id).not.toBe('s1');
-  ledger.begin();
-  await ledger.acknowledged(100);
+  ledger.start();
+  await ledger.waitForAcks(100);
   expect(server.isRunning).toBe(true);
   rmSync(`/proc/${server.pid}/root${cluster.folder('s1')}/ballast`);
   await eventually(() => expect(server.stderr).toMatch(/the disk serves again/u));
-  await ledger.acknowledged(50);
+  await ledger.waitForAcks(50);
   await ledger.verify();
   await cluster.caughtUp();
 });

@@ -2,24 +2,24 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
   electionTimeoutMs,
-  type Id,
-  IllCluster,
-  patientClient,
+  FaultyCluster,
   redisClient,
+  retryingClient,
+  type TestServerId,
 } from './illCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
 /** If the real machine delayed a server for longer, an election is not the test's fault. */
-const hinderedMsMax = electionTimeoutMs / 2;
+const machineDelayMsMax = electionTimeoutMs / 2;
 
-let cluster: IllCluster;
+let cluster: FaultyCluster;
 let ledger: Ledger;
-let leader: Id;
-let follower: Id;
+let leader: TestServerId;
+let follower: TestServerId;
 let term: number;
 
 beforeAll(async () => {
-  cluster = await IllCluster.found();
+  cluster = await FaultyCluster.bootstrap();
 });
 afterAll(() => cluster.end());
 
@@ -27,24 +27,27 @@ beforeEach(async () => {
   ({ id: leader, term } = await cluster.recover());
   follower = cluster.others(leader)[0]!;
   ledger = new Ledger(cluster);
-  ledger.begin();
-  await ledger.acknowledged(100);
-  await cluster.hinderedMs(cluster.ids);
+  ledger.start();
+  await ledger.waitForAcks(100);
+  await cluster.machineDelayMs(cluster.ids);
   return () => ledger.stop();
 });
 
 /** Expects the same leader and term as in `since`, unless the real machine caused a long delay. */
-async function expectNoElection(since: { readonly id: Id; readonly term: number }, stalled: Id) {
-  const now = await cluster.caughtUp();
-  const hinderedMs = await cluster.hinderedMs(cluster.others(stalled));
-  if (hinderedMs < hinderedMsMax) expect(now).toMatchObject(since);
+async function expectNoElection(
+  since: { readonly id: TestServerId; readonly term: number },
+  stalled: TestServerId,
+) {
+  const current = await cluster.caughtUp();
+  const machineDelayMs = await cluster.machineDelayMs(cluster.others(stalled));
+  if (machineDelayMs < machineDelayMsMax) expect(current).toMatchObject(since);
 }
 
 describe('a stalled event loop', () => {
   it('on a follower, for less than an election timeout, causes no election', async () => {
     for (let i = 0; i < 3; i++) {
-      await cluster.server(follower).suffers({ type: 'stall', ms: electionTimeoutMs / 2 });
-      await ledger.acknowledged(30);
+      await cluster.server(follower).inject({ type: 'stall', ms: electionTimeoutMs / 2 });
+      await ledger.waitForAcks(30);
     }
     await ledger.verify();
     await expectNoElection({ id: leader, term }, follower);
@@ -52,13 +55,13 @@ describe('a stalled event loop', () => {
 
   it('on the leader, for longer, causes at most one election', async () => {
     const before = cluster.termsLed();
-    await cluster.server(leader).suffers({ type: 'stall', ms: 2 * electionTimeoutMs });
-    await ledger.acknowledged(100);
+    await cluster.server(leader).inject({ type: 'stall', ms: 2 * electionTimeoutMs });
+    await ledger.waitForAcks(100);
     await ledger.verify();
     await cluster.caughtUp();
     const elections = cluster.termsLed().size - before.size;
-    const hinderedMs = await cluster.hinderedMs(cluster.others(leader));
-    if (hinderedMs < hinderedMsMax) expect(elections).toBeLessThanOrEqual(1);
+    const machineDelayMs = await cluster.machineDelayMs(cluster.others(leader));
+    if (machineDelayMs < machineDelayMsMax) expect(elections).toBeLessThanOrEqual(1);
   });
 });
 
@@ -70,24 +73,24 @@ describe('a process that is stopped (SIGSTOP)', () => {
     // The suspended server still believes that it leads, and handles this read after it is
     // replaced.
     const reading = reader.get('news');
-    const next = await cluster.leader(cluster.others(leader));
-    expect(next.id).not.toBe(leader);
-    await ledger.acknowledged(100);
-    const writer = patientClient(cluster.redisPort(next.id));
+    const newLeader = await cluster.leader(cluster.others(leader));
+    expect(newLeader.id).not.toBe(leader);
+    await ledger.waitForAcks(100);
+    const writer = retryingClient(cluster.redisPort(newLeader.id));
     await writer.set('news', 'of the new leader');
     writer.disconnect();
     cluster.server(leader).signal('SIGCONT');
     expect(await reading).toBe('of the new leader');
     reader.disconnect();
     await ledger.verify();
-    await expectNoElection({ id: next.id, term: next.term }, leader);
+    await expectNoElection({ id: newLeader.id, term: newLeader.term }, leader);
   });
 
   it('if it follows, delays no writes and causes no election when it resumes', async () => {
     cluster.server(follower).signal('SIGSTOP');
-    await ledger.acknowledged(200);
+    await ledger.waitForAcks(200);
     cluster.server(follower).signal('SIGCONT');
-    await ledger.acknowledged(100);
+    await ledger.waitForAcks(100);
     await ledger.verify();
     await expectNoElection({ id: leader, term }, follower);
   });
