@@ -7,7 +7,7 @@ import type { KeyOptions } from './cluster/keyCommands.js';
 import type { MemberOptions } from './cluster/members/member.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
 import type { ServeOptions } from './cluster/serve.js';
-import type { ServersOptions } from './cluster/serverAnswer.js';
+import type { ServersOptions } from './cluster/serverReports.js';
 import type { ShardsOptions } from './cluster/shards/shards.js';
 import type { StartOptions } from './cluster/startCluster.js';
 import type { StatusOptions } from './cluster/status.js';

@@ -10,13 +10,13 @@ import { addMemberCommands } from './cluster/members/memberCommands.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
 import { addServerProtection, assertWholeTls } from './cluster/protection.js';
 import type { ServeOptions } from './cluster/serve.js';
-import type { ServersOptions } from './cluster/serverAnswer.js';
 import {
   addBootstrapOption,
   assertNamed,
   namingServers,
   serverCommand,
 } from './cluster/serverCommand.js';
+import type { ServersOptions } from './cluster/serverReports.js';
 import { addShardsCommands } from './cluster/shards/shardsCommands.js';
 import type { StartOptions } from './cluster/startCluster.js';
 import type { StatusOptions } from './cluster/status.js';

@@ -3,15 +3,20 @@
  * each, on this machine and the same disk. Both must first pass the durability checks. Then they
  * run the same workloads in alternating rounds. All targets are ratios within one run.
  */
-import { makeBenchFolder } from '../benchProcess.js';
+import { sleep } from '../../cli/polling.js';
+import { processCpuSeconds, residentBytes } from '../cpuTime.js';
+import { etcdVersion } from '../harness/etcdCluster.js';
+import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, tableLines } from '../table.js';
 import { type Contender, etcdContender, raftchartContender } from './contender.js';
 import { checkCrashRecovery, checkSyncs } from './durability.js';
-import { etcdVersion } from './etcdServers.js';
-import { type IdleCost, measureIdleCost } from './idleCost.js';
-import { workloadLabel } from './measurement.js';
-import { type Comparison, compareWithTarget, type RatioTarget } from './ratio.js';
-import { measureAlternately } from './takeTurns.js';
+import {
+  type Comparison,
+  compareWithTarget,
+  measureAlternately,
+  type RatioTarget,
+  workloadLabel,
+} from './measurement.js';
 import { benchKeyCount } from './workload.js';
 
 type Print = (line: string) => void;
@@ -122,4 +127,25 @@ function printRatios(
   print('');
   print(`${subject.name} as a multiple of ${baseline.name}`);
   for (const line of tableLines(header, rows)) print(line);
+}
+
+const idleMs = 3000;
+
+export interface IdleCost {
+  /** CPU use of all servers together, in percent of one core. */
+  readonly cpuPercent: number;
+  /** Resident memory of each server, in MB. */
+  readonly megabytes: readonly number[];
+}
+
+/** Samples the idle servers for a few seconds. */
+async function measureIdleCost(contender: Contender): Promise<IdleCost> {
+  const { pids } = contender.cluster;
+  const cpuSecondsBefore = processCpuSeconds(pids);
+  await sleep(idleMs);
+  const seconds = processCpuSeconds(pids) - cpuSecondsBefore;
+  return {
+    cpuPercent: (seconds / (idleMs / 1000)) * 100,
+    megabytes: pids.map((pid) => residentBytes(pid) / 1e6),
+  };
 }

@@ -1,7 +1,8 @@
 /** The systems that the cluster benchmark compares, behind one interface. */
-import type { ProcessCluster } from '../kill/killableServers.js';
-import { RaftchartCluster } from '../kill/killCluster.js';
-import { EtcdCluster, etcdCall } from './etcdServers.js';
+
+import { EtcdCluster, etcdCall } from '../harness/etcdCluster.js';
+import type { ProcessCluster } from '../harness/processCluster.js';
+import { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { grpcGenerator } from './grpcLoad.js';
 import type { LoadGenerator } from './load.js';
 import { RespClient } from './respClient.js';

@@ -6,8 +6,7 @@
 
 import { flushesBetween, readFlushCounts } from '../diskFlushes.js';
 import type { Contender } from './contender.js';
-import { countSyncedWrites, type Interval, wallClockOffsetMs } from './interval.js';
-import { traceSyncs } from './syncTrace.js';
+import { countSyncedWrites, type Interval, traceSyncs, wallClockOffsetMs } from './syncTrace.js';
 import { benchValue } from './workload.js';
 
 type Print = (line: string) => void;

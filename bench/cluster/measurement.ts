@@ -3,8 +3,9 @@
  * the results with a target.
  */
 
+import { machineCpuSeconds, processCpuSeconds } from '../cpuTime.js';
 import { median } from '../percentile.js';
-import { machineCpuSeconds, processCpuSeconds } from '../processorTime.js';
+import { formatNumber, tableLines } from '../table.js';
 import type { Contender } from './contender.js';
 import type { OperationKind } from './workload.js';
 
@@ -95,4 +96,95 @@ export function medianOf(rounds: readonly Measurement[]): Measurement {
     operationsPerServerSecond: medianOfField('operationsPerServerSecond'),
     generatorMicroseconds: medianOfField('generatorMicroseconds'),
   };
+}
+
+/** A workload, and the minimum ratio of the subject's throughput to the baseline's. */
+export interface RatioTarget extends Workload {
+  readonly ratioMin: number;
+}
+
+export interface Comparison {
+  readonly target: RatioTarget;
+  /** Ratio of operations per second. */
+  readonly throughputRatio: number;
+  /** Ratio of operations per second of server CPU time. */
+  readonly cpuEfficiencyRatio: number;
+  /** A message if either ratio is below the target. */
+  readonly missed: string | undefined;
+}
+
+export function compareWithTarget(
+  target: RatioTarget,
+  subject: Measurement,
+  baseline: Measurement,
+): Comparison {
+  const throughputRatio = subject.operationsPerSecond / baseline.operationsPerSecond;
+  const cpuEfficiencyRatio = subject.operationsPerServerSecond / baseline.operationsPerServerSecond;
+  const isMet = throughputRatio >= target.ratioMin && cpuEfficiencyRatio >= target.ratioMin;
+  const message =
+    `missed: ${workloadLabel(target)}: ${throughputRatio.toFixed(2)} times the operations/s and ` +
+    `${cpuEfficiencyRatio.toFixed(2)} times those per server-CPU-s; both must be at least ` +
+    `${target.ratioMin}`;
+  return { target, throughputRatio, cpuEfficiencyRatio, missed: isMet ? undefined : message };
+}
+
+const roundCount = 5;
+const durations = { warmUpMs: 1000, measureMs: 3000 };
+
+/**
+ * Alternates the contenders (A, B, A, B...), so that noise affects them equally. Prints a table,
+ * and returns the medians in the order of `contenders`.
+ */
+export async function measureAlternately(
+  contenders: readonly Contender[],
+  workload: Workload,
+  print: (line: string) => void,
+): Promise<Measurement[]> {
+  const measurements = contenders.map((): Measurement[] => []);
+  for (let round = 0; round < roundCount; round++) {
+    for (const [i, contender] of contenders.entries()) {
+      measurements[i]!.push(await measure(contender, workload, durations));
+    }
+  }
+  const rows = contenders.map((contender, i) => [contender.name, ...tableCells(measurements[i]!)]);
+  print('');
+  print(
+    `${workloadLabel(workload)}: medians of ${roundCount} alternating rounds, ` +
+      `${durations.measureMs / 1000} s each`,
+  );
+  for (const line of tableLines(tableHeader, rows)) print(line);
+  return measurements.map(medianOf);
+}
+
+/** CPU columns are average cores in use. `other CPU` covers the kernel and unrelated processes. */
+const tableHeader = [
+  '',
+  'operations/s',
+  'min',
+  'max',
+  'p50 ms',
+  'p99 ms',
+  'server CPU',
+  'generator CPU',
+  'other CPU',
+  'per server-CPU-s',
+  'generator µs/op',
+];
+
+function tableCells(measurements: readonly Measurement[]): string[] {
+  const medians = medianOf(measurements);
+  const speeds = measurements.map((round) => round.operationsPerSecond);
+  const figures = [
+    medians.operationsPerSecond,
+    Math.min(...speeds),
+    Math.max(...speeds),
+    medians.p50Ms,
+    medians.p99Ms,
+    medians.serverCores,
+    medians.generatorCores,
+    medians.otherCores,
+    medians.operationsPerServerSecond,
+    medians.generatorMicroseconds,
+  ];
+  return figures.map(formatNumber);
 }

@@ -4,20 +4,18 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { withCluster } from '../harness/processCluster.js';
+import { RaftchartCluster } from '../harness/raftchartCluster.js';
+import { themes } from '../plotTheme.js';
 import { addAppenders } from './appending/addAppenders.js';
 import { tagKeys, type Workers } from './appending/workers.js';
-import { withCluster } from './killableServers.js';
-import { RaftchartCluster } from './killCluster.js';
 import type { KillOptions } from './killOptions.js';
-import { killRows, serializeRows } from './killRows.js';
-import { plotKills } from './plotKills.js';
-import { themes } from './plotTheme.js';
+import { killRows, plotKills, serializeRows } from './plotKills.js';
 import { takeReadings } from './readings.js';
 import { type RoundGaps, verifyGaps } from './roundGaps.js';
 import { summaryLines } from './summary.js';
 import { type Print, runTrial } from './trial.js';
-import { verifyOutages } from './verifyOutages.js';
-import { verifyReadings } from './verifyReadings.js';
+import { verifyOutages, verifyReadings } from './verify.js';
 
 /** Returns a line for each violated guarantee. Data and logs go under `folder`. */
 export async function runFaults(

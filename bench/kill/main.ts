@@ -24,7 +24,7 @@
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { keepBenchFolder, makeBenchFolder } from '../benchProcess.js';
+import { keepBenchFolder, makeBenchFolder } from '../harness/processes.js';
 import { runCase } from './cases/caseRun.js';
 import { killCases } from './cases/killCases.js';
 import { runFaults } from './faultRun.js';

@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { killRows, parseRows, serializeRows } from './killRows.js';
-import { plotKills } from './plotKills.js';
-import { themes } from './plotTheme.js';
+import { themes } from '../plotTheme.js';
+import { killRows, parseRows, plotKills, serializeRows } from './plotKills.js';
 import { gapsOfRounds } from './roundGaps.js';
 import type { ProcessFault, Round } from './rounds.js';
 

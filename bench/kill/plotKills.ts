@@ -5,9 +5,84 @@
  */
 
 import { median, percentile } from '../percentile.js';
-import { gapMs } from './gaps.js';
-import { type KillRow, rowWindow } from './killRows.js';
-import type { PlotTheme } from './plotTheme.js';
+import type { PlotTheme } from '../plotTheme.js';
+import { countsPerBin, type Gap, gapMs } from './gaps.js';
+import type { RoundGaps } from './roundGaps.js';
+
+/** The time window that a row shows around its kill. */
+const rowWindow = { binMs: 10, beforeMs: 250, afterMs: 1_500 } as const;
+
+/** One leader kill, as stored in kill.jsonl. Times are in ms since the kill. */
+export interface KillRow {
+  readonly number: number;
+  /** Acknowledged appends per bin. The first bin starts `beforeMs` before the kill. */
+  readonly counts: readonly number[];
+  /** The longest interval without an acknowledgement. */
+  readonly gap: Gap;
+  /** When the killed server had restarted and caught up. */
+  readonly wholeMs: number;
+  /** The leaders before and after the kill. */
+  readonly leaders: readonly [string, string];
+}
+
+/** Returns a row for each round that killed the leader. `acknowledgedMs` must be ascending. */
+export function killRows(
+  acknowledgedMs: readonly number[],
+  gaps: readonly RoundGaps[],
+): readonly KillRow[] {
+  const kills = gaps.filter(({ round }) => round.fault === 'kill leader');
+  return kills.map(
+    ({
+      round: {
+        number,
+        beganMs,
+        endedMs,
+        recoveredMs: wholeMs,
+        leaderBefore: before,
+        leaderAfter: after,
+      },
+      longest,
+    }) => ({
+      number,
+      counts: countsPerBin(
+        acknowledgedMs,
+        beganMs - rowWindow.beforeMs,
+        rowWindow.binMs,
+        binCount(endedMs - beganMs),
+      ),
+      gap: {
+        fromMs: roundToTenths(longest.fromMs - beganMs),
+        toMs: roundToTenths(longest.toMs - beganMs),
+      },
+      wholeMs: roundToTenths(wholeMs - beganMs),
+      leaders: [leaderIdOf(before), leaderIdOf(after)],
+    }),
+  );
+}
+
+/** Serializes the rows as JSON Lines. */
+export function serializeRows(rows: readonly KillRow[]): string {
+  return rows.map((row) => `${JSON.stringify(row)}\n`).join('');
+}
+
+/** Parses the output of {@link serializeRows}. */
+export function parseRows(text: string): readonly KillRow[] {
+  const lines = text.split('\n').filter((line) => line !== '');
+  return lines.map((line) => JSON.parse(line) as KillRow);
+}
+
+/** Returns the number of bins in a row, which ends when the next round begins. */
+function binCount(endedMs: number): number {
+  return Math.floor((rowWindow.beforeMs + Math.min(endedMs, rowWindow.afterMs)) / rowWindow.binMs);
+}
+
+function leaderIdOf(leaderAndTerm: string): string {
+  return leaderAndTerm.split(' ')[0]!;
+}
+
+function roundToTenths(ms: number): number {
+  return Math.round(ms * 10) / 10;
+}
 
 const { binMs, beforeMs, afterMs } = rowWindow;
 

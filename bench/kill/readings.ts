@@ -3,8 +3,8 @@
  * visible only while it leads; leaders are therefore killed until each server has led.
  */
 import { Redis } from 'ioredis';
-import { type ProcessCluster, type ServerIndex, serverIndexOf } from './killableServers.js';
-import type { Reading } from './verifyReadings.js';
+import { type ProcessCluster, type ServerIndex, serverIndexOf } from '../harness/processCluster.js';
+import type { Reading } from './verify.js';
 
 /** Maximum number of leader kills. Each one elects either of the two other servers. */
 const leaderKillsMax = 20;

@@ -1,6 +1,6 @@
 /** Plans the rounds of a trial, one fault each, and defines what is recorded per round. */
 import { draw } from '../../sim/chance.js';
-import { randomStreams } from './killPurposes.js';
+import { randomStreams } from './randomStreams.js';
 
 /**
  * *Kill* is SIGKILL followed by a restart; if a majority but not all servers are killed, they stay

@@ -2,14 +2,23 @@
  * Runs a trial: keeps a cluster under load, injects one fault per round, and records what clients
  * observe.
  */
-import { waitFor } from '../../cli/polling.js';
+
+import type { ServerStatus } from '../../cli/cluster/clusterPolling.js';
+import { sleep, waitFor } from '../../cli/polling.js';
+import { type ProcessCluster, type ServerIndex, serverIndexOf } from '../harness/processCluster.js';
 import { Workers } from './appending/workers.js';
 import { countsPerBin } from './gaps.js';
 import { AppendHistory } from './history.js';
-import type { ProcessCluster } from './killableServers.js';
-import { type RoundOptions, runRounds } from './killRun.js';
 import { gapsOfRounds, type RoundGaps } from './roundGaps.js';
-import type { Round } from './rounds.js';
+import {
+  type Outage,
+  type PlannedRound,
+  type ProcessFault,
+  plannedRounds,
+  type Round,
+  type RoundPlanOptions,
+} from './rounds.js';
+import { StallMonitor } from './stallMonitor.js';
 import { roundLine } from './summary.js';
 
 export type Print = (line: string) => void;
@@ -51,4 +60,163 @@ export async function runTrial(
   await waitFor('an acknowledgement', firstAckTimeoutMs, () => acknowledgedMs[0]);
   const rounds = await runRounds({ cluster, workers, nowMs, onRound }, options);
   return { history, gaps: gapsOfRounds(rounds, acknowledgedMs) };
+}
+
+/** Exceeds the 5 s after which a server without a leader rejects requests as *not done*. */
+const leaderlessMsMin = 6_000;
+
+export interface FaultContext {
+  readonly cluster: ProcessCluster;
+  readonly leader: ServerIndex;
+  /** The follower to target, if the fault targets one. */
+  readonly follower: ServerIndex;
+  /** How long servers stay suspended or down. */
+  readonly durationMs: number;
+  readonly nowMs: () => number;
+}
+
+/**
+ * Injects each fault, and restarts or resumes the affected servers. Returns the interval without a
+ * majority, if the fault keeps one down.
+ */
+const faultInjectors: Readonly<
+  Record<ProcessFault, (context: FaultContext) => Promise<Outage | undefined>>
+> = {
+  'kill leader': async ({ cluster, leader }) => {
+    await cluster.kill(leader);
+    cluster.start(leader);
+    return undefined;
+  },
+  'stop leader': async (context) => suspendTemporarily(context, context.leader),
+  'stop follower': async (context) => suspendTemporarily(context, context.follower),
+  'kill followers': async (context) =>
+    killTemporarily(context, context.cluster.others(context.leader), context.durationMs),
+  'overrule leader': async (context) => {
+    const { cluster, leader, nowMs } = context;
+    const followers = cluster.others(leader);
+    await Promise.all(followers.map((server) => cluster.kill(server)));
+    const fromMs = nowMs();
+    await sleep(context.durationMs);
+    await cluster.kill(leader);
+    const toMs = nowMs();
+    for (const server of followers) cluster.start(server);
+    await cluster.leader();
+    cluster.start(leader);
+    return { fromMs, toMs };
+  },
+  'kill majority': async (context) =>
+    killTemporarily(
+      context,
+      [context.leader, context.follower],
+      Math.max(context.durationMs, leaderlessMsMin),
+    ),
+  'kill all': async ({ cluster, leader }) => {
+    const servers = [leader, ...cluster.others(leader)];
+    await Promise.all(servers.map((server) => cluster.kill(server)));
+    for (const server of servers) cluster.start(server);
+    return undefined;
+  },
+};
+
+async function suspendTemporarily(context: FaultContext, server: ServerIndex): Promise<undefined> {
+  context.cluster.suspend(server);
+  await sleep(context.durationMs);
+  context.cluster.resume(server);
+}
+
+async function killTemporarily(
+  { cluster, nowMs }: FaultContext,
+  servers: readonly ServerIndex[],
+  downtimeMs: number,
+): Promise<Outage> {
+  await Promise.all(servers.map((server) => cluster.kill(server)));
+  const fromMs = nowMs();
+  await sleep(downtimeMs);
+  const toMs = nowMs();
+  for (const server of servers) cluster.start(server);
+  return { fromMs, toMs };
+}
+
+export interface RoundOptions extends RoundPlanOptions {
+  /** How long servers stay suspended or followers stay down. */
+  readonly seconds: number;
+}
+
+/** A round whose fault is over, but whose end time is not known yet. */
+type OpenRound = Omit<Round, 'endedMs' | 'stallMs'>;
+
+/** How long the load continues after the last round. */
+const cooldownMs = 500;
+
+export interface RoundContext {
+  readonly cluster: ProcessCluster;
+  readonly workers: Workers;
+  /** The history's clock. */
+  readonly nowMs: () => number;
+  /** Called when a round ends. */
+  readonly onRound: (round: Round) => void;
+}
+
+/** Runs all rounds. Rejects if the cluster does not recover from a fault. */
+async function runRounds(context: RoundContext, options: RoundOptions): Promise<Round[]> {
+  const stallMonitor = new StallMonitor();
+  const rounds: Round[] = [];
+  let openRound: OpenRound | undefined;
+  const finishRound = (endedMs: number): void => {
+    const stallMs = stallMonitor.takeLongestMs();
+    if (openRound === undefined) return;
+    const round = { ...openRound, endedMs, stallMs };
+    rounds.push(round);
+    context.onRound(round);
+  };
+  try {
+    for (const planned of plannedRounds(options)) {
+      await sleep(planned.quietMs);
+      openRound = await runRound(context, planned, options, finishRound);
+    }
+    await sleep(cooldownMs);
+    finishRound(context.nowMs());
+  } finally {
+    stallMonitor.stop();
+    await context.workers.stop();
+  }
+  return rounds;
+}
+
+async function runRound(
+  { cluster, nowMs }: RoundContext,
+  planned: PlannedRound,
+  { seconds }: RoundOptions,
+  finishPreviousRound: (endedMs: number) => void,
+): Promise<OpenRound> {
+  const before = await cluster.caughtUp();
+  const leader = serverIndexOf(before.id);
+  const follower = cluster.others(leader)[planned.follower]!;
+  const beganMs = nowMs();
+  finishPreviousRound(beganMs);
+  const durationMs = seconds * 1_000;
+  const outage = await faultInjectors[planned.fault]({
+    cluster,
+    leader,
+    follower,
+    durationMs,
+    nowMs,
+  });
+  const after = await cluster.caughtUp();
+  return {
+    ...planned,
+    beganMs,
+    leaderBefore: leaderLabel(before),
+    leaderAfter: leaderLabel(after),
+    recoveredMs: nowMs(),
+    ...outageField(outage),
+  };
+}
+
+function leaderLabel({ id, term }: ServerStatus): string {
+  return `${id} in ${term}`;
+}
+
+function outageField(outage: Outage | undefined): { readonly outage?: Outage } {
+  return outage === undefined ? {} : { outage };
 }

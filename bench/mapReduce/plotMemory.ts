@@ -2,7 +2,7 @@
  * Plots the peak memory of workers against the input size, as an SVG that follows the viewer's
  * colour scheme.
  */
-import { type PlotTheme, themes } from '../kill/plotTheme.js';
+import { type PlotTheme, themes } from '../plotTheme.js';
 
 export interface MemoryPoint {
   /** The input size. */

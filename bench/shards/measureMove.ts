@@ -1,18 +1,22 @@
 /**
  * Measures the speed of moving 100,000 keys between groups, and its effect on concurrent writes.
  */
-
 import { sleep } from '../../cli/polling.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
 import type { Load } from '../cluster/load.js';
+import { RespClient } from '../cluster/respClient.js';
 import { respGenerator } from '../cluster/respLoad.js';
 import { valueBytes } from '../cluster/workload.js';
-import type { RaftchartCluster } from '../kill/killCluster.js';
+import type { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { median } from '../percentile.js';
 import { formatNumber, tableLines } from '../table.js';
-import { applyPlanChange, leaderPort, prepareMove, settledGroups } from './groupsView.js';
-import { keysInSlots } from './keysIn.js';
-import { AvailabilityProbe } from './longestWait.js';
+import {
+  applyPlanChange,
+  keysInSlots,
+  leaderPort,
+  prepareMove,
+  settledGroups,
+} from './shardedCluster.js';
 
 const movingKeyCount = 100_000;
 /** These slots do not move, and receive the concurrent writes. */
@@ -172,5 +176,50 @@ async function writeKeys(port: number, keys: readonly string[]): Promise<number>
     return 1_000 * (await load.run({ operations: keys.length })).seconds;
   } finally {
     load.close();
+  }
+}
+
+const probeIntervalMs = 10;
+
+/**
+ * Probes availability: writes some keys at a low rate, and tracks the longest time between two
+ * responses.
+ */
+export class AvailabilityProbe {
+  readonly #loops: readonly Promise<void>[];
+  #longestMs = 0;
+  #isStopped = false;
+
+  /** Opens one connection per key to the process at `port`. */
+  constructor(port: number, keys: readonly string[]) {
+    this.#loops = keys.map((key) => this.#probe(port, key));
+  }
+
+  /**
+   * Returns the longest time between two responses since the previous call, including the probe
+   * interval.
+   */
+  takeLongestMs(): number {
+    const longestMs = this.#longestMs;
+    this.#longestMs = 0;
+    return longestMs;
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops);
+  }
+
+  async #probe(port: number, key: string): Promise<void> {
+    const client = new RespClient(port);
+    let lastResponseMs = performance.now();
+    while (!this.#isStopped) {
+      await sleep(probeIntervalMs);
+      await client.command('SET', key, 'written');
+      const nowMs = performance.now();
+      this.#longestMs = Math.max(this.#longestMs, nowMs - lastResponseMs);
+      lastResponseMs = nowMs;
+    }
+    client.close();
   }
 }

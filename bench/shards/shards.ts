@@ -2,11 +2,13 @@
  * Benchmarks sharding: the throughput of several groups, the cost of moving slots, and the size of
  * a rebalance.
  */
-import { makeBenchFolder } from '../benchProcess.js';
-import { withCluster } from '../kill/killableServers.js';
-import { RaftchartCluster } from '../kill/killCluster.js';
-import { measureJoin } from './measureJoin.js';
+import { slotCount } from '../../services/kv/store/keySlot.js';
+import { without } from '../../services/shards/shardRanges.js';
+import { withCluster } from '../harness/processCluster.js';
+import { makeBenchFolder } from '../harness/processes.js';
+import { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { measureMove } from './measureMove.js';
+import { applyPlanChange, settledGroups } from './shardedCluster.js';
 import { compareThroughput } from './throughput.js';
 
 /** Prints each missed target, and returns whether all were met. */
@@ -26,4 +28,27 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   });
   for (const line of missed) print(line);
   return missed.length === 0;
+}
+
+const movedSlotsMax = Math.ceil(slotCount / 3);
+
+/**
+ * Removes the third group and adds it again, and counts the slots that move. Returns a line if too
+ * many do.
+ */
+async function measureJoin(
+  cluster: RaftchartCluster,
+  print: (line: string) => void,
+): Promise<readonly string[]> {
+  const { name, servers } = (await settledGroups(cluster)).at(-1)!;
+  const before = await applyPlanChange(cluster, { type: 'leave', groups: [name] });
+  const after = await applyPlanChange(cluster, { type: 'join', groups: { [name]: servers } });
+  const moved = after
+    .flatMap((group) => {
+      const previousRanges = before.find((previous) => previous.name === group.name)?.ranges ?? [];
+      return previousRanges.reduce(without, group.ranges);
+    })
+    .reduce((sum, { first, last }) => sum + last - first + 1, 0);
+  print(`A third group joins two: ${moved} slots move (≤ ${movedSlotsMax})`);
+  return moved <= movedSlotsMax ? [] : [`missed: a join moves ${moved} slots`];
 }

@@ -10,7 +10,7 @@ import { waitFor } from '../../cli/polling.js';
 import type { Instances } from '../../services/replicated/instances.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { formatNumber, tableLines } from '../table.js';
-import { liveBytes } from './collectedBytes.js';
+import { liveBytes } from './liveBytes.js';
 import { LoopPauses } from './loopPauses.js';
 
 const defaultInstances = 100_000;

@@ -5,7 +5,7 @@
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../../services/kv/store/kvStore.js';
 import { formatNumber, tableLines } from '../table.js';
-import { liveBytes } from './collectedBytes.js';
+import { liveBytes } from './liveBytes.js';
 import { LoopPauses } from './loopPauses.js';
 
 const defaultKeys = 1_000_000;

@@ -2,12 +2,16 @@
  * Measures how long a server takes to restart after a million SETs (or the size argument): once
  * with the whole log and no snapshot, and once with the default snapshot settings.
  */
-import { makeBenchFolder } from '../benchProcess.js';
+import { nodeDisk } from '../../actors/store/nodeDisk.js';
+import { walStore } from '../../actors/store/wal/walStore.js';
+import { type Entry, proposal } from '../../machines/entry.js';
+import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
+import { benchValue, keyName } from '../cluster/workload.js';
+import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, tableLines } from '../table.js';
-import { fillLog } from './filledFolder.js';
+import { createMonitoredServers, type MonitoredServer } from './monitoredServer.js';
 import { firstTimeWhen, loopDelaysWithin, peakMemoryWithin } from './serverReports.js';
 import { openSetLoad } from './setLoad.js';
-import { createMonitoredServers, type MonitoredServer } from './sizedCluster.js';
 
 const defaultEntries = 1_000_000;
 const appliedMsMax = 5_000;
@@ -96,4 +100,52 @@ function waitUntilApplied(server: MonitoredServer, entries: number): Promise<num
         role === 'leader' && lastApplied === lastIndex && lastApplied >= entries,
     ),
   );
+}
+
+const entriesPerWrite = 64;
+const writesInFlight = 256;
+const encoder = new TextEncoder();
+const encodedValue = encoder.encode(benchValue);
+
+/**
+ * Appends `count` SETs of distinct keys to the log in `folder`, directly through the log store and
+ * in the bootstrap term.
+ */
+async function fillLog(folder: string, count: number): Promise<void> {
+  const store = walStore({ disk: nodeDisk(folder) });
+  const term = await new Promise<number>((resolve, reject) => {
+    store.open((error, { currentTerm }) =>
+      error === undefined ? resolve(currentTerm) : reject(error),
+    );
+  });
+  await new Promise<void>((resolve, reject) => {
+    const writeCount = Math.ceil(count / entriesPerWrite);
+    let issuedCount = 0;
+    const writeMore = (durableCount: number): void => {
+      if (durableCount === writeCount) return resolve();
+      while (issuedCount < Math.min(writeCount, durableCount + writesInFlight)) {
+        const first = issuedCount * entriesPerWrite;
+        const length = Math.min(entriesPerWrite, count - first);
+        const entries = Array.from({ length }, (_, i) => setEntry(term, first + i));
+        const writeNumber = ++issuedCount;
+        store.append({
+          number: writeNumber,
+          currentTerm: term,
+          votedFor: undefined,
+          isVote: false,
+          base: undefined,
+          entries,
+        });
+      }
+    };
+    store.listen({ persisted: writeMore, failed: reject, room: () => {} });
+    writeMore(0);
+  });
+  await new Promise<void>((resolve) => store.close(resolve));
+}
+
+/** Index 1 holds the bootstrap configuration, so the SETs start at index 2. */
+function setEntry(term: number, key: number): Entry {
+  const command = encodeCommand(operation.set, 0, encoder.encode(keyName(key)), encodedValue);
+  return { ...proposal('command', command), index: key + 2, term, stampMs: 1_700_000_000_000 };
 }

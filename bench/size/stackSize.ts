@@ -3,13 +3,25 @@
  * Measures a snapshot under write load, and how an empty server catches up from compacted logs:
  * undisturbed, suspended during the installation, and killed during it.
  */
+
+import { cpSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import { join } from 'node:path';
-import { makeBenchFolder } from '../benchProcess.js';
-import { formatNumber } from '../table.js';
+import { dirname, join } from 'node:path';
+import { sleep } from '../../cli/polling.js';
+import type { Load } from '../cluster/load.js';
+import { makeBenchFolder } from '../harness/processes.js';
+import { formatNumber, tableLines } from '../table.js';
+import { createMonitoredServers, findLeader, type MonitoredServer } from './monitoredServer.js';
+import {
+  caughtUpMs,
+  firstTimeWhen,
+  ledThroughout,
+  loopDelaysWithin,
+  peakMemoryWithin,
+} from './serverReports.js';
 import { openSetLoad } from './setLoad.js';
-import { createMonitoredServers, findLeader, type MonitoredServer } from './sizedCluster.js';
-import { type InstallFault, JoinTrial } from './stackTrial.js';
+
+type Print = (line: string) => void;
 
 const defaultKeys = 1_000_000;
 const fillOutstanding = 512;
@@ -55,4 +67,257 @@ async function fill(
   );
   for (const server of running) await server.compact(keys);
   for (const server of running) await server.kill();
+}
+
+/** The load runs in slices of this length; between them it checks whether to stop. */
+const sliceMs = 200;
+
+/** Throughput and latency of the writes in an interval. */
+export interface WriteStats {
+  readonly perSecond: number;
+  readonly p99Ms: number;
+  /** The interval, in ms since the Unix epoch. */
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Keeps a cluster under write load during some other activity. */
+export class SteadyWriter {
+  readonly #load: Load;
+
+  /** Keeps `outstanding` SETs of existing keys in flight to the leader at `port`. */
+  static async open(port: number, outstanding: number, keys: number): Promise<SteadyWriter> {
+    let sequence = 0;
+    // The multiplier is coprime to powers of ten, so every key is visited.
+    const nextKey = () => (++sequence * 7_919) % keys;
+    return new SteadyWriter(await openSetLoad(port, outstanding, nextKey));
+  }
+
+  private constructor(load: Load) {
+    this.#load = load;
+  }
+
+  /** Writes until `activity` settles. */
+  async writeDuring(activity: Promise<unknown>): Promise<WriteStats> {
+    let isOver = false;
+    const markOver = () => {
+      isOver = true;
+    };
+    const finished = activity.finally(markOver);
+    finished.catch(() => {});
+    const fromMs = epochMs();
+    let [operations, seconds, p99Ms] = [0, 0, 0];
+    do {
+      const result = await this.#load.run({ ms: sliceMs });
+      operations += result.operations;
+      seconds += result.seconds;
+      p99Ms = Math.max(p99Ms, result.p99Ms);
+    } while (!isOver);
+    await finished;
+    return { perSecond: operations / seconds, p99Ms, fromMs, toMs: epochMs() };
+  }
+
+  close(): void {
+    this.#load.close();
+  }
+}
+
+/** Returns the current time on the clock of the servers' reports. */
+function epochMs(): number {
+  return performance.timeOrigin + performance.now();
+}
+
+/** The fault that hits the joining server halfway through installing the snapshot. */
+export type InstallFault = 'none' | 'stopped' | 'killed';
+
+const faultTexts: Readonly<Record<InstallFault, string>> = {
+  none: 'undisturbed',
+  stopped: 'suspended for a second during the snapshot installation',
+  killed: 'killed during the snapshot installation',
+};
+
+const outstanding = 64;
+/** Duration of the baseline measurement of writes. */
+const baselineMs = 3_000;
+const suspendMs = 1_000;
+/** Half of the minimum election timeout. */
+const pauseMsMax = 100;
+
+/** Two running servers under write load, and a third that joins them. */
+export class JoinTrial {
+  readonly #fault: InstallFault;
+  readonly #leader: MonitoredServer;
+  readonly #follower: MonitoredServer;
+  readonly #joiner: MonitoredServer;
+  readonly #writer: SteadyWriter;
+  readonly #keys: number;
+
+  /** Starts the first two servers of `filled` on copies of their folders. */
+  static async begin(
+    filled: readonly MonitoredServer[],
+    fault: InstallFault,
+    keys: number,
+  ): Promise<JoinTrial> {
+    const servers = filled.map((server) => withCopiedFolder(server, fault));
+    const running = servers.slice(0, 2);
+    for (const server of running) server.start();
+    const leader = await findLeader(running);
+    const follower = running.find((server) => server !== leader)!;
+    const writer = await SteadyWriter.open(leader.redisPort, outstanding, keys);
+    return new JoinTrial(fault, [leader, follower, servers[2]!], writer, keys);
+  }
+
+  private constructor(
+    fault: InstallFault,
+    [leader, follower, joiner]: readonly [MonitoredServer, MonitoredServer, MonitoredServer],
+    writer: SteadyWriter,
+    keys: number,
+  ) {
+    this.#fault = fault;
+    this.#leader = leader;
+    this.#follower = follower;
+    this.#joiner = joiner;
+    this.#writer = writer;
+    this.#keys = keys;
+  }
+
+  async end(): Promise<void> {
+    this.#writer.close();
+    for (const server of this.#servers) await server.kill();
+  }
+
+  /** Starts the third server under load. Prints the results, and returns the missed targets. */
+  async join(print: Print): Promise<string[]> {
+    const baseline = await this.#writer.writeDuring(sleep(baselineMs));
+    let caughtUpAtMs = 0;
+    const startMs = epochMs();
+    const during = await this.#writer.writeDuring(
+      this.#startJoiner().then((ms) => {
+        caughtUpAtMs = ms;
+      }),
+    );
+    const installedMs = firstTimeWhen(
+      this.#joiner.reports(),
+      ({ snapshotIndex }) => snapshotIndex > 0,
+    )!;
+    print(`  A server joins, ${faultTexts[this.#fault]}:`);
+    print(`    snapshot installed after ${formatNumber(installedMs - startMs)} ms`);
+    print(`    caught up after ${formatNumber(caughtUpAtMs - startMs)} ms`);
+    this.#printWrites(print, baseline, during);
+    return this.#printPauses(print, [this.#leader, this.#follower], during);
+  }
+
+  /**
+   * Makes all servers take a snapshot under load. Prints the results, and returns the missed
+   * targets.
+   */
+  async snapshot(print: Print): Promise<string[]> {
+    const baseline = await this.#writer.writeDuring(sleep(baselineMs));
+    const startMs = epochMs();
+    const completedAtMs: number[] = [];
+    const during = await this.#writer.writeDuring(
+      Promise.all(
+        this.#servers.map(async (server, i) => {
+          completedAtMs[i] = await server.snapshot();
+        }),
+      ),
+    );
+    print('  All take a snapshot:');
+    const rows = this.#servers.map((server, i) => {
+      const rssBytes = peakMemoryWithin(server.reports(), baseline.fromMs, during.toMs);
+      return [
+        this.#roleOf(server),
+        formatNumber(completedAtMs[i]! - startMs),
+        formatNumber(server.snapshotBytes() / 1e6),
+        formatNumber(rssBytes / 1e6),
+        formatNumber(rssBytes / this.#keys),
+      ];
+    });
+    const header = ['server', 'taken in ms', 'snapshot MB', 'memory MB', 'bytes per key'];
+    for (const line of tableLines(header, rows)) print(`    ${line}`);
+    this.#printWrites(print, baseline, during);
+    return this.#printPauses(print, this.#servers, during);
+  }
+
+  /**
+   * Starts the joining server and injects the fault. Returns when it caught up, in ms since the
+   * Unix epoch.
+   */
+  async #startJoiner(): Promise<number> {
+    const joiner = this.#joiner;
+    joiner.start();
+    if (this.#fault !== 'none') {
+      await this.#waitForHalfSnapshot();
+      if (this.#fault === 'killed') {
+        await joiner.kill();
+        joiner.start();
+      } else {
+        joiner.signal('SIGSTOP');
+        await sleep(suspendMs);
+        joiner.signal('SIGCONT');
+      }
+    }
+    return joiner.waitForReport('catching up', (reports) =>
+      caughtUpMs(reports, this.#leader.reports()),
+    );
+  }
+
+  async #waitForHalfSnapshot(): Promise<void> {
+    const halfBytes = this.#leader.snapshotBytes() / 2;
+    const { id } = this.#joiner.options;
+    await this.#leader.waitForReport(`half a snapshot for ${id}`, (reports) => {
+      const offset = reports.at(-1)?.status.followers[id]?.snapshotOffset ?? 0;
+      return offset >= halfBytes || undefined;
+    });
+  }
+
+  #printWrites(print: Print, baseline: WriteStats, during: WriteStats): void {
+    const rows = [
+      ['before', formatNumber(baseline.perSecond), formatNumber(baseline.p99Ms)],
+      ['during', formatNumber(during.perSecond), formatNumber(during.p99Ms)],
+    ];
+    const header = [`SETs, ${outstanding} outstanding`, 'per second', 'p99 ms, at worst'];
+    for (const line of tableLines(header, rows)) print(`    ${line}`);
+  }
+
+  #printPauses(print: Print, servers: readonly MonitoredServer[], during: WriteStats): string[] {
+    const { fromMs, toMs } = during;
+    const missedTargets: string[] = [];
+    const rows = servers.map((server) => {
+      const {
+        p99,
+        longest,
+        longestOnCpu: longestOwn,
+      } = loopDelaysWithin(server.reports(), fromMs, toMs);
+      if (longest >= pauseMsMax) {
+        missedTargets.push(`the ${this.#roleOf(server)} paused for ${formatNumber(longest)} ms`);
+      }
+      return [this.#roleOf(server), ...[p99, longest, longestOwn].map(formatNumber)];
+    });
+    const header = ['event-loop delay, ms', 'p99', 'longest', 'longest on CPU'];
+    for (const line of tableLines(header, rows)) print(`    ${line}`);
+    if (!ledThroughout(this.#leader.reports(), fromMs, toMs))
+      missedTargets.push('there was an election');
+    return missedTargets;
+  }
+
+  get #servers(): readonly MonitoredServer[] {
+    return [this.#leader, this.#follower, this.#joiner];
+  }
+
+  #roleOf(server: MonitoredServer): string {
+    return server === this.#leader ? 'leader' : server === this.#joiner ? 'joiner' : 'follower';
+  }
+}
+
+/** Returns a server on a copy of `server`'s folder, with automatic snapshots disabled. */
+function withCopiedFolder(server: MonitoredServer, name: string): MonitoredServer {
+  const { folder, id } = server.options;
+  const copy = join(dirname(dirname(folder)), name, id);
+  cpSync(folder, copy, { recursive: true });
+  const unlimited = Number.MAX_SAFE_INTEGER;
+  return server.withFolder(copy, {
+    snapshotAfterBytes: unlimited,
+    snapshotAfterEntries: unlimited,
+  });
 }

@@ -3,20 +3,29 @@
  * checks fairness under contention. Both systems have three servers on this machine and the same
  * disk, and run in alternating rounds.
  */
-import { makeBenchFolder } from '../benchProcess.js';
-import { EtcdCluster, etcdVersion } from '../cluster/etcdServers.js';
-import { grpcGenerator } from '../cluster/grpcLoad.js';
+import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
+import { keySlot } from '../../services/kv/store/keySlot.js';
+import { type GrpcOperation, grpcGenerator, openGrpcLoad } from '../cluster/grpcLoad.js';
+import { concatenate, putAllRequest, rangeToRequest } from '../cluster/grpcMessage.js';
 import type { Load } from '../cluster/load.js';
-import { respGenerator } from '../cluster/respLoad.js';
-import { benchKeyCount, benchKeys } from '../cluster/workload.js';
-import { withCluster } from '../kill/killableServers.js';
-import { RaftchartCluster } from '../kill/killCluster.js';
+import { RespClient } from '../cluster/respClient.js';
+import {
+  encodeRespCommand,
+  okReplyBytes,
+  openRespLoad,
+  type RespOperation,
+  respGenerator,
+  respOperations,
+  valueReplyBytes,
+} from '../cluster/respLoad.js';
+import { benchKeyCount, benchKeys, benchValue, valueBytes } from '../cluster/workload.js';
+import { EtcdCluster, etcdVersion } from '../harness/etcdCluster.js';
+import { withCluster } from '../harness/processCluster.js';
+import { makeBenchFolder } from '../harness/processes.js';
+import { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { median } from '../percentile.js';
-import { leaderPort, settledGroups } from '../shards/groupsView.js';
+import { leaderPort, settledGroups } from '../shards/shardedCluster.js';
 import { formatNumber, tableLines } from '../table.js';
-import { measureContention } from './hotKeys.js';
-import { CrossGroupKeys } from './keysOfGroups.js';
-import { type Comparison, comparisons } from './pairings.js';
 
 type Print = (line: string) => void;
 
@@ -100,4 +109,172 @@ async function measureRate(load: Load): Promise<number> {
   } finally {
     load.close();
   }
+}
+
+/** Picks benchmark keys that belong to different groups. */
+export class CrossGroupKeys {
+  /** The index of each key's group. */
+  readonly #groupIndexes: readonly number[];
+  readonly #groupCount: number;
+
+  constructor(groups: readonly Pick<ShardGroupReport, 'ranges'>[]) {
+    this.#groupCount = groups.length;
+    this.#groupIndexes = benchKeys.map((key) => {
+      const slot = keySlot(new TextEncoder().encode(key));
+      return groups.findIndex(({ ranges }) =>
+        ranges.some(({ first, last }) => first <= slot && slot <= last),
+      );
+    });
+  }
+
+  /** Returns `key` and following keys, one from each of `groups` different groups. */
+  acrossGroups(key: string, groups: number): readonly string[] {
+    if (groups > this.#groupCount) throw new RangeError(`there are ${this.#groupCount} groups`);
+    const keyByGroup = new Map<number, string>();
+    for (
+      let index = benchKeys.indexOf(key);
+      keyByGroup.size < groups;
+      index = (index + 1) % benchKeys.length
+    ) {
+      const group = this.#groupIndexes[index]!;
+      if (!keyByGroup.has(group)) keyByGroup.set(group, benchKeys[index]!);
+    }
+    return [...keyByGroup.values()];
+  }
+}
+
+/** A transactional workload, and the baseline that it is compared with. */
+export interface Comparison {
+  readonly name: string;
+  readonly baselineName: string;
+  /** Regression threshold for the throughput relative to the baseline. */
+  readonly ratioMin: number;
+  open(port: number): Promise<Load>;
+  openBaseline(ports: { readonly raftchart: number; readonly etcd: number }): Promise<Load>;
+}
+
+const outstanding = 64;
+const connections = 8;
+
+/** Returns the comparisons in the order in which they are measured. */
+function comparisons(keys: CrossGroupKeys): readonly Comparison[] {
+  return [twoGroupWrites(keys), threeGroupReads(keys), singleGroupExec];
+}
+
+const respLoadOf = (operation: RespOperation) => (port: number) =>
+  openRespLoad(operation, { port, connections, outstanding });
+const etcdLoadOf = (operation: GrpcOperation) => (ports: { readonly etcd: number }) =>
+  openGrpcLoad(operation, ports.etcd, connections, outstanding);
+
+function twoGroupWrites(keys: CrossGroupKeys): Comparison {
+  return {
+    name: 'MSET over two groups',
+    baselineName: 'etcd, a transaction of two puts',
+    ratioMin: 1.2,
+    open: respLoadOf({
+      name: 'MSET',
+      encode: (key) =>
+        encodeRespCommand(
+          'MSET',
+          ...keys.acrossGroups(key, 2).flatMap((groupKey) => [groupKey, benchValue]),
+        ),
+      replyBytes: okReplyBytes,
+    }),
+    openBaseline: etcdLoadOf({
+      name: 'transaction',
+      method: 'Txn',
+      encode: (key) => putAllRequest([key, nextKey(key, 1)], benchValue),
+      responseBytesMin: 0,
+    }),
+  };
+}
+
+function threeGroupReads(keys: CrossGroupKeys): Comparison {
+  return {
+    name: 'MGET over three groups',
+    baselineName: 'etcd, a range of three keys',
+    ratioMin: 1.3,
+    open: respLoadOf({
+      name: 'MGET',
+      encode: (key) => encodeRespCommand('MGET', ...keys.acrossGroups(key, 3)),
+      replyBytes: '*3\r\n'.length + 3 * valueReplyBytes,
+    }),
+    openBaseline: etcdLoadOf({
+      name: 'range',
+      method: 'Range',
+      encode: (key) => rangeToRequest(key, nextKey(key, 3)),
+      // The last keys have fewer than two successors.
+      responseBytesMin: valueBytes,
+    }),
+  };
+}
+
+const singleGroupExec: Comparison = {
+  name: 'EXEC within one group',
+  baselineName: 'SET',
+  ratioMin: 0.7,
+  open: respLoadOf({
+    name: 'EXEC',
+    encode: (key) =>
+      concatenate([
+        encodeRespCommand('MULTI'),
+        respOperations.set.encode(key),
+        encodeRespCommand('EXEC'),
+      ]),
+    commands: 3,
+    replyBytes: '*1\r\n'.length + okReplyBytes,
+  }),
+  openBaseline: ({ raftchart: own }) => respLoadOf(respOperations.set)(own),
+};
+
+/** Returns the key `distance` positions later, or a string above all keys if there is none. */
+function nextKey(key: string, distance: number): string {
+  return benchKeys[benchKeys.indexOf(key) + distance] ?? key.replace('key:0', 'key:1');
+}
+
+const contendingClients = 16;
+const hotKeyCount = 4;
+const contentionMs = 5_000;
+
+/**
+ * Checks that no client starves when many transactions contend for a few keys. Returns a line if
+ * one does.
+ */
+async function measureContention(
+  ports: readonly number[],
+  keys: readonly string[],
+  print: (line: string) => void,
+): Promise<readonly string[]> {
+  const endMs = performance.now() + contentionMs;
+  const results = await Promise.all(
+    Array.from({ length: contendingClients }, (_, client) =>
+      writeHotKeys(ports[client % ports.length]!, keys.slice(0, hotKeyCount), client, endMs),
+    ),
+  );
+  const counts = results.map(({ count }) => count);
+  const total = counts.reduce((sum, count) => sum + count, 0);
+  const longest = Math.max(...results.map(({ longestMs }) => longestMs));
+  print(
+    `${contendingClients} clients write two of ${hotKeyCount} keys at a time: ` +
+      `${formatNumber(total / (contentionMs / 1_000))} per second; ${Math.min(...counts)} to ` +
+      `${Math.max(...counts)} per client; the longest wait was ${formatNumber(longest)} ms`,
+  );
+  return counts.includes(0) ? ['missed: a client completed no transaction'] : [];
+}
+
+async function writeHotKeys(port: number, keys: readonly string[], client: number, endMs: number) {
+  const connection = new RespClient(port);
+  let [count, longestMs] = [0, 0];
+  for (; performance.now() < endMs; count++) {
+    const startMs = performance.now();
+    const [firstIndex, secondIndex] = [
+      count + client,
+      count + client + 1 + (count % (keys.length - 1)),
+    ];
+    const names = [firstIndex, secondIndex].map((index) => keys[index % keys.length]!);
+    await connection.command('MSET', ...names.flatMap((name) => [name, `${client}`]));
+    longestMs = Math.max(longestMs, performance.now() - startMs);
+  }
+  connection.close();
+  return { count, longestMs };
 }

@@ -1,7 +1,7 @@
 /** Prevents a server from starting in a folder that was not bootstrapped for it. */
 
 import { Refusal } from '../refusal.js';
-import { folderContent, validateFolderOwner } from './foundCluster.js';
+import { folderContent, validateFolderOwner } from './bootstrapCluster.js';
 import type { InitOptions } from './init.js';
 
 /** Rejects with a {@link Refusal} if the folder is empty or belongs to another server. */

@@ -4,7 +4,7 @@
  */
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { waitFor } from '../polling.js';
-import { fetchReport } from './serverAnswer.js';
+import { fetchReport } from './serverReports.js';
 
 /** The part of a server's status that etcd can report too. */
 export type ServerStatus = Pick<

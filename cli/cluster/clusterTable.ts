@@ -1,8 +1,8 @@
 /** Formats the servers of `start` as a table of addresses, roles and progress. */
 import type { Status } from '../../actors/observing/status.js';
 import { type Column, textTable } from '../terminal/textTable.js';
-import type { GroupStatuses } from './report.js';
 import type { ServerState } from './serverProcess.js';
+import type { GroupStatuses } from './supervisorMessages.js';
 
 export interface ServerRow {
   readonly id: string;

@@ -4,7 +4,7 @@ import type { ServerId } from '../../machines/entry.js';
 import { groupName, groupNumber } from '../../services/kv/hosting/groupName.js';
 import { foundKvServer, groupFolder } from '../../services/kv/nodeKvFolder.js';
 import { Refusal, refuse } from '../refusal.js';
-import { folderContent } from './foundCluster.js';
+import { folderContent } from './bootstrapCluster.js';
 import { assertNoPortCollisions, groupAddresses } from './groups/groupPorts.js';
 
 export interface InitOptions {

@@ -3,8 +3,8 @@ import process from 'node:process';
 import { type Address, parseAddress } from '../../actors/transport/address.js';
 import { addressText } from '../optionValues.js';
 import { Refusal } from '../refusal.js';
-import { assertNoError, sendRedisCommands } from './askRedis.js';
-import type { RedisReply } from './redisReplies.js';
+import type { RedisReply } from './redisClient.js';
+import { assertNoError, sendRedisCommands } from './redisClient.js';
 
 export interface KeyOptions {
   readonly connect: Address;

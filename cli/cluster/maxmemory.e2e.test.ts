@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { Workplace } from '../commandRun.fixture.js';
-import { ServeCluster } from './serveRun.fixture.js';
+import { ServeCluster } from './serveCluster.fixture.js';
 
 let workspace: Workplace;
 let cluster: ServeCluster;

@@ -3,8 +3,8 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { type CommandRun, mainPath, Workplace } from '../commandRun.fixture.js';
-import { runInProcess } from './printed.fixture.js';
-import { ServeCluster, type ServeClusterMember } from './serveRun.fixture.js';
+import { runInProcess } from './inProcess.fixture.js';
+import { ServeCluster, type ServeClusterMember } from './serveCluster.fixture.js';
 
 // The tests share one cluster and run in order, because processes are slow to start.
 let workspace: Workplace;

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type CommandRun, Workplace } from '../commandRun.fixture.js';
 import { freePorts } from '../freePorts.js';
-import { runInProcess } from './printed.fixture.js';
+import { runInProcess } from './inProcess.fixture.js';
 
 let workspace: Workplace;
 let ports: { redis: number; raft: number };

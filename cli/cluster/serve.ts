@@ -4,20 +4,23 @@ import { promisify } from 'node:util';
 import type { Status } from '../../actors/observing/status.js';
 import type { Address } from '../../actors/transport/address.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
+import type { ServerId } from '../../machines/entry.js';
 import type { Settings } from '../../machines/settings.js';
 import { openDoor } from '../../services/kv/checkRedisAuth.js';
+import { firstGroup } from '../../services/kv/hosting/groupName.js';
 import type { KvGroupOptions } from '../../services/kv/kvServerOptions.js';
+import { inspectGroups } from '../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../services/kv/nodeKvServer.js';
 import { addressText, raftPortOffset } from '../optionValues.js';
-import { refuse } from '../refusal.js';
+import { Refusal, refuse } from '../refusal.js';
 import { assertFounded } from './assertFounded.js';
-import { folderContent } from './foundCluster.js';
-import { hostedGroups } from './groups/hostedGroups.js';
+import { folderContent, validateFolderOwner } from './bootstrapCluster.js';
+import { groupAddress, groupAddresses } from './groups/groupPorts.js';
 import { found, type InitOptions } from './init.js';
 import { prepareJoin } from './members/join.js';
 import { type ProtectionOptions, tlsPathsOf, tokenIn } from './protection.js';
-import { statusIntervalMs } from './report.js';
 import { ipcSupervisor, type StopMode, type Supervisor, terminalSupervisor } from './supervisor.js';
+import { statusIntervalMs } from './supervisorMessages.js';
 
 /** Shutdown time allowed beyond `drainMs`, for a leadership transfer and a final sync. */
 const shutdownGraceMs = 5_000;
@@ -210,4 +213,38 @@ function reportStatusChanges(server: KvServer, supervisor: Supervisor): () => vo
   server.onChange(reportStatus);
   const timer = setInterval(reportStatus, statusIntervalMs);
   return () => clearInterval(timer);
+}
+
+interface FirstGroupOptions {
+  readonly id: ServerId;
+  readonly cluster: string;
+  readonly data: string;
+  /** The addresses of the first group. Default: those stored in each group's folder. */
+  readonly servers?: Readonly<Record<ServerId, string>> | undefined;
+  readonly listen?: Address | undefined;
+}
+
+/**
+ * Returns the additional groups in the data folder. Rejects with a {@link Refusal} if one belongs
+ * to another server.
+ */
+async function hostedGroups({
+  id,
+  cluster,
+  data,
+  servers = {},
+  listen,
+}: FirstGroupOptions): Promise<readonly KvGroupOptions[]> {
+  const groups = await promisify(inspectGroups)(data).catch(refuse);
+  return groups.map(({ number, folder, content }) => {
+    const expected = { id, cluster: `${firstGroup(cluster)}/${number}` };
+    const ownerError = validateFolderOwner(folder, content, expected);
+    if (ownerError !== undefined) throw new Refusal(ownerError);
+    return {
+      cluster: content.cluster,
+      servers: groupAddresses(servers, number),
+      ...(listen === undefined ? {} : { listen: addressText(groupAddress(listen, number)) }),
+      folder,
+    };
+  });
 }

@@ -5,7 +5,7 @@ import type { Notice } from '../../services/kv/nodeKvServer.js';
 import { nodeOptions } from '../../services/kv/nodeOptions.js';
 import { compiledMainPath, ManagedProcess } from '../managedProcess.js';
 import { type ClusterPlan, loopback, type PlannedServer, raftAddresses } from './clusterPlan.js';
-import type { GroupStatuses, ServerMessage, SupervisorCommand } from './report.js';
+import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
 /** A server that has not exited this long after the stop command is killed. */
 export const stopTimeoutMs = 5_000;

@@ -4,8 +4,8 @@ import type { KvReport } from '../../services/kv/kvReport.js';
 import { addressText } from '../optionValues.js';
 import { poll } from '../polling.js';
 import { Refusal } from '../refusal.js';
-import { assertNoError, sendRedisCommands } from './askRedis.js';
-import { fetchReport, type ServersOptions } from './serverAnswer.js';
+import { assertNoError, sendRedisCommands } from './redisClient.js';
+import { fetchReport, type ServersOptions } from './serverReports.js';
 
 /** Timeout for waiting. A snapshot that takes longer continues on the server. */
 const snapshotTimeoutMs = 600_000;

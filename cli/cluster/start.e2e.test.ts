@@ -7,9 +7,9 @@ import { eventually, patienceMs } from '../../properties/support/eventually.js';
 import { type CommandRun, Workplace } from '../commandRun.fixture.js';
 import { freeBasePort } from '../freePorts.js';
 import { raftPortOffset } from '../optionValues.js';
-import { sendRedisCommands } from './askRedis.js';
+import { bootstrapCluster } from './bootstrapCluster.js';
 import { clusterPlan } from './clusterPlan.js';
-import { bootstrapCluster } from './foundCluster.js';
+import { sendRedisCommands } from './redisClient.js';
 
 /** The ports that `start` needs for three servers, as offsets from `--port`. */
 const neededPorts = [0, 1, 2].flatMap((i) => [i, i + raftPortOffset]);

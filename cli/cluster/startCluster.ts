@@ -4,24 +4,38 @@
  * A server that goes down is deliberately not restarted, so that the user sees how Raft handles the
  * failure. The next `start` brings it back.
  */
+
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import process from 'node:process';
+import { promisify } from 'node:util';
+import { surveyFolder } from '../../actors/membership/survey.js';
+import { nodeDisk } from '../../actors/store/nodeDisk.js';
+import { isLoopback, parseAddress } from '../../actors/transport/address.js';
+import type { Configuration, Member } from '../../machines/configuration.js';
 import { dataBytesMax } from '../../services/kv/nodeDataBytesMax.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
-import { Refusal } from '../refusal.js';
-import { assertPortsFree } from './assertPortsFree.js';
-import { planFromData } from './changedPlan.js';
+import { probePort } from '../freePorts.js';
+import { raftPortOffset } from '../optionValues.js';
+import { Refusal, refuse } from '../refusal.js';
+import { bootstrapCluster, folderContent } from './bootstrapCluster.js';
 import {
   type ClusterPlan,
   clusterPlan,
   loopback,
+  type PlannedServer,
   type PlanOptions,
   planWithout,
   replacementLines,
 } from './clusterPlan.js';
 import type { ServerRow } from './clusterTable.js';
 import { createDisplay, type Display, leaderRow } from './display.js';
-import { bootstrapCluster } from './foundCluster.js';
-import { bootstrapGroups, countExistingGroups, resolveGroupCount } from './groups/foundGroups.js';
+import {
+  bootstrapGroups,
+  countExistingGroups,
+  resolveGroupCount,
+} from './groups/bootstrapGroups.js';
+import { groupAddress } from './groups/groupPorts.js';
 import { ServerProcess, type ServerSettings, stopTimeoutMs } from './serverProcess.js';
 
 export interface StartOptions extends PlanOptions {
@@ -208,4 +222,93 @@ class LocalCluster {
       return { id, pid, address: `${loopback}:${redisPort}`, folder, state, status, groups };
     });
   }
+}
+
+/**
+ * Rejects with a {@link Refusal} that names the first unavailable port. A port that is taken after
+ * this check is reported by its server.
+ */
+async function assertPortsFree({ servers }: ClusterPlan, groups = 1): Promise<void> {
+  for (const { id, redisPort, raftPort } of servers) {
+    await assertPortFree(redisPort, `the Redis clients of server ${id}`);
+    for (let groupNumber = 1; groupNumber <= groups; groupNumber++) {
+      const purpose = `the Raft traffic of server ${id}`;
+      await assertPortFree(
+        groupAddress({ host: loopback, port: raftPort }, groupNumber).port,
+        purpose,
+      );
+    }
+  }
+}
+
+async function assertPortFree(port: number, purpose: string): Promise<void> {
+  const error = await probePort(port);
+  if (error !== undefined)
+    throw new Refusal(portErrorMessage(port, purpose, error), { cause: error });
+}
+
+function portErrorMessage(
+  port: number,
+  purpose: string,
+  { code, message }: NodeJS.ErrnoException,
+): string {
+  const subject = `port ${port} on ${loopback}, needed for ${purpose},`;
+  const remedy = `choose others with --port (the ports ${raftPortOffset} above them are used too)`;
+  if (code === 'EADDRINUSE')
+    return `${subject} is taken by another program; stop that, or ${remedy}`;
+  if (code === 'EACCES') return `${subject} may not be opened by this user; ${remedy}`;
+  return `${subject} cannot be opened: ${message}; ${remedy}`;
+}
+
+/**
+ * Derives the plan from the servers' data if the membership has ever changed, since `--servers`
+ * then does not describe the cluster. Returns undefined otherwise. Rejects with a `Refusal` if the
+ * data is damaged.
+ */
+async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefined> {
+  const { data, cluster } = options;
+  const folders = await findServerFolders(data, cluster);
+  let latest: Configuration | undefined;
+  for (const { folder, membersChanged } of folders.values()) {
+    if (membersChanged !== true) continue;
+    const survey = await promisify(surveyFolder)(nodeDisk(folder)).catch(refuse);
+    const { configuration } = survey!;
+    if (configuration.index > (latest?.index ?? 0)) latest = configuration;
+  }
+  if (latest === undefined) return undefined;
+  const members = new Map(
+    [...latest.outgoing, ...latest.members].map((member) => [member.id, member]),
+  );
+  const planned = [...members.values()].flatMap((member) => {
+    const { folder } = folders.get(member.id) ?? {};
+    return folder === undefined ? [] : (toPlannedServer(member, folder) ?? []);
+  });
+  const absent = [...members.values()].filter(({ id }) => !folders.has(id));
+  return {
+    cluster,
+    folder: data,
+    servers: planned,
+    absent: Object.fromEntries(absent.map(({ id, address }) => [id, address])),
+    retired: latest.retired,
+  };
+}
+
+/** Returns the data folders of a cluster's servers, by server id. */
+async function findServerFolders(data: string, cluster: string) {
+  const entries = await readdir(data, { withFileTypes: true }).catch(() => []);
+  const folders = new Map<string, { folder: string; membersChanged?: boolean }>();
+  for (const entry of entries.filter((entry) => entry.isDirectory())) {
+    const folder = join(data, entry.name);
+    const content = await folderContent(folder);
+    if (content.type === 'empty' || content.cluster !== cluster) continue;
+    folders.set(content.id, { ...content, folder });
+  }
+  return folders;
+}
+
+/** Returns undefined for a server on another machine. */
+function toPlannedServer({ id, address }: Member, folder: string): PlannedServer | undefined {
+  const parsed = parseAddress(address);
+  if (parsed === undefined || !isLoopback(parsed)) return undefined;
+  return { id, folder, raftPort: parsed.port, redisPort: parsed.port - raftPortOffset };
 }

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { Workplace } from '../commandRun.fixture.js';
-import { ServeCluster, type ServeClusterMember } from './serveRun.fixture.js';
+import { ServeCluster, type ServeClusterMember } from './serveCluster.fixture.js';
 
 let workspace: Workplace;
 let cluster: ServeCluster;

@@ -6,7 +6,7 @@ import process from 'node:process';
 import type { Status } from '../../actors/observing/status.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
-import type { GroupStatuses, ServerMessage, SupervisorCommand } from './report.js';
+import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
 /** Whether a leader transfers leadership before it stops. */
 export type StopMode = 'handOver' | 'now';

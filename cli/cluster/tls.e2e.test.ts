@@ -8,7 +8,7 @@ import { eventually } from '../../properties/support/eventually.js';
 import { Clerk } from '../../services/kv/clerk.js';
 import { bytesCodec } from '../../services/kv/store/kvStore.js';
 import { Workplace } from '../commandRun.fixture.js';
-import { ServeCluster } from './serveRun.fixture.js';
+import { ServeCluster } from './serveCluster.fixture.js';
 
 const serverCa = authority('servers');
 let workspace: Workplace;

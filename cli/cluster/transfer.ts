@@ -3,14 +3,14 @@ import type { ServerId } from '../../machines/entry.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { poll } from '../polling.js';
 import { Refusal } from '../refusal.js';
-import { assertNoError, sendRedisCommands } from './askRedis.js';
+import { assertNoError, sendRedisCommands } from './redisClient.js';
 import {
   fetchReports,
   firstError,
   leaderReport,
   type ReportResult,
   type ServersOptions,
-} from './serverAnswer.js';
+} from './serverReports.js';
 
 export interface TransferOptions extends ServersOptions {
   /** The new leader. Default: the server with the longest log. */

@@ -1,10 +1,10 @@
 /** Creates the workers of a run, each with its own client. */
 import { draw } from '../../../sim/chance.js';
-import { randomStreams } from '../killPurposes.js';
+import { randomStreams } from '../randomStreams.js';
+import type { FailoverOptions } from './appender.js';
 import { ClerkAppender } from './clerkAppender.js';
 import { EtcdAppender } from './etcdAppender.js';
 import { RedisAppender } from './redisAppender.js';
-import type { FailoverOptions } from './rovingAppender.js';
 import type { Workers } from './workers.js';
 
 const redisWorkerCount = 64;

@@ -5,7 +5,7 @@ import {
   connectTimeoutMs,
   FailoverAppender,
   type FailoverOptions,
-} from './rovingAppender.js';
+} from './appender.js';
 
 /** etcd has no append, so each tag overwrites the previous one. */
 export class EtcdAppender extends FailoverAppender {

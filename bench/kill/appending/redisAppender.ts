@@ -7,7 +7,7 @@ import {
   connectTimeoutMs,
   FailoverAppender,
   type FailoverOptions,
-} from './rovingAppender.js';
+} from './appender.js';
 
 const noRetryOptions: RedisOptions = {
   host: '127.0.0.1',

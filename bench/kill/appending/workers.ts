@@ -3,7 +3,7 @@
 import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/chance.js';
 import type { AppendHistory } from '../history.js';
-import { randomStreams } from '../killPurposes.js';
+import { randomStreams } from '../randomStreams.js';
 import type { Appender } from './appender.js';
 
 export const tagKeyCount = 16;

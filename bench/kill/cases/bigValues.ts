@@ -3,7 +3,7 @@
  * request them there and never read the responses.
  */
 import { sleep } from '../../../cli/polling.js';
-import { serverIndexOf } from '../killableServers.js';
+import { serverIndexOf } from '../../harness/processCluster.js';
 import type { BackgroundContext, BackgroundLoad } from './killCase.js';
 
 const valueBytes = 4 * 2 ** 20;

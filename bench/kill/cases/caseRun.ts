@@ -1,16 +1,26 @@
 /** Runs a case: kills the leader of raftchart, then of etcd, under the same adverse condition. */
+
 import { mkdirSync } from 'node:fs';
-import { EtcdCluster, etcdVersion } from '../../cluster/etcdServers.js';
+import { connect } from 'node:net';
+import { RespClient } from '../../cluster/respClient.js';
+import { encodeRespCommand } from '../../cluster/respLoad.js';
+import { EtcdCluster, etcdVersion } from '../../harness/etcdCluster.js';
+import { withCluster } from '../../harness/processCluster.js';
+import { RaftchartCluster } from '../../harness/raftchartCluster.js';
 import { addAppenders, addEtcdAppenders } from '../appending/addAppenders.js';
 import { tagKeys, type Workers } from '../appending/workers.js';
-import { withCluster } from '../killableServers.js';
-import { RaftchartCluster } from '../killCluster.js';
 import { takeReadings } from '../readings.js';
 import { type Print, runTrial, type TrialOptions, type TrialResult } from '../trial.js';
-import { type Reading, verifyReadings } from '../verifyReadings.js';
+import { type Reading, verifyReadings } from '../verify.js';
+import { EtcdClient } from './etcdClient.js';
 import { interruptionLines, interruptionsOf, verifyInterruptions } from './interruptions.js';
-import type { BackgroundContext, BackgroundLoad, EtcdSetup, KillCase } from './killCase.js';
-import { etcdClient, redisClient } from './systemClients.js';
+import type {
+  BackgroundContext,
+  BackgroundLoad,
+  EtcdSetup,
+  KillCase,
+  SystemClient,
+} from './killCase.js';
 
 interface RaftchartResult extends TrialResult {
   /** A line for each violated data guarantee. */
@@ -107,3 +117,39 @@ async function runEtcdTrial(
     return withBackgroundLoad(background, () => runTrial(cluster, startWorkers, options, print));
   });
 }
+
+const responseTimeoutMs = 5_000;
+
+const redisClient: SystemClient = {
+  async set(port, key, value) {
+    const client = new RespClient(port);
+    try {
+      await client.command('SET', key, value);
+    } finally {
+      client.close();
+    }
+  },
+  async openSlowReader(port, keys) {
+    // Without a data listener, Node stops reading after a few kilobytes.
+    const socket = connect({ host: '127.0.0.1', port });
+    socket.on('error', () => {});
+    for (const key of keys) socket.write(encodeRespCommand('GET', key));
+    return { close: () => void socket.destroy() };
+  },
+};
+
+const etcdClient: SystemClient = {
+  async set(port, key, value) {
+    const client = await EtcdClient.connect(port, responseTimeoutMs);
+    try {
+      await client.put(key, value, responseTimeoutMs);
+    } finally {
+      client.close();
+    }
+  },
+  async openSlowReader(port, keys) {
+    const client = await EtcdClient.connect(port, responseTimeoutMs);
+    for (const key of keys) client.getWithoutReading(key);
+    return client;
+  },
+};

@@ -1,8 +1,8 @@
 /**
  * Defines a case: an adverse condition under which the leaders of raftchart and etcd are killed.
  */
-import type { EtcdOptions } from '../../cluster/etcdServers.js';
-import type { ProcessCluster } from '../killableServers.js';
+import type { EtcdOptions } from '../../harness/etcdCluster.js';
+import type { ProcessCluster } from '../../harness/processCluster.js';
 
 export interface KillCase {
   /** One line for the help and the output. */

@@ -1,11 +1,42 @@
 /**
  * The adverse conditions of the kill test, by command-line name, and their simple background loads.
  */
+
 import { spawnSync } from 'node:child_process';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { RespClient } from '../../cluster/respClient.js';
+import { spawnLogged } from '../../harness/processes.js';
 import { startBigValues } from './bigValues.js';
-import { startBusyLoops } from './busyLoops.js';
-import type { KillCase } from './killCase.js';
-import { writeExpiringKeys } from './lastingKeys.js';
+import type { BackgroundContext, BackgroundLoad, KillCase } from './killCase.js';
+
+const expiringKeyCount = 100;
+/** Longer than the run, but shorter than some clock jumps. */
+const ttlSeconds = '600';
+
+/** Writes keys with a TTL, which no clock jump may expire early. */
+async function writeExpiringKeys({ cluster }: BackgroundContext): Promise<BackgroundLoad> {
+  const keys = Array.from({ length: expiringKeyCount }, (_, i) => `lasting:${i}`);
+  const client = new RespClient(cluster.clientPorts[0]!);
+  try {
+    for (const key of keys) await client.command('SET', key, key, 'EX', ttlSeconds);
+  } finally {
+    client.close();
+  }
+  return {
+    keys,
+    stop: async () => {},
+    verify(values) {
+      const expired = keys.filter((key) => values.get(key) !== key);
+      if (expired.length === 0) return [];
+      return [
+        `${expired.length} of ${expiringKeyCount} keys ` +
+          `expired too soon: ${expired[0]} is the first`,
+      ];
+    },
+  };
+}
 
 const syncDelayMs = 150;
 const jumpIntervalMs = 500;
@@ -56,4 +87,17 @@ const slowSyncsByStrace = [
 function canTrace(): boolean {
   const [command, ...args] = slowSyncsByStrace;
   return spawnSync(command!, [...args, process.execPath, '--version']).status === 0;
+}
+
+/** Creates CPU contention with one spinning process per core. */
+async function startBusyLoops({ folder }: BackgroundContext): Promise<BackgroundLoad> {
+  const loops = Array.from({ length: availableParallelism() }, (_, i) => {
+    const args = ['--eval', 'for (;;);'];
+    return spawnLogged([process.execPath, ...args], join(folder, `loop${i}.log`));
+  });
+  return {
+    keys: [],
+    stop: async () => void (await Promise.all(loops.map((loop) => loop.kill()))),
+    verify: () => [],
+  };
 }

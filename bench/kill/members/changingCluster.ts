@@ -6,8 +6,8 @@ import { fetchStatus } from '../../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../../cli/freePorts.js';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { waitFor } from '../../../cli/polling.js';
-import { spawnRaftchart } from '../../benchProcess.js';
-import { ProcessCluster, type ServerIndex, serverIdOf } from '../killableServers.js';
+import { ProcessCluster, type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
+import { spawnRaftchart } from '../../harness/processes.js';
 import { initialMemberCount } from './memberSteps.js';
 
 /** Timeout for a new server to listen, and for a removed one to exit. */

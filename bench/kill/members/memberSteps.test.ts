@@ -1,5 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { initialMemberCount, memberStep, stepsPerCycle } from './memberSteps.js';
+import { initialMemberCount, memberArgs, memberStep, stepsPerCycle } from './memberSteps.js';
+
+const commandFor = (joining: readonly number[], leaving?: number) =>
+  memberArgs({ joining, leaving }, (server) => `h:${server}`).join(' ');
+
+it('a membership change maps to the documented command', () => {
+  expect(commandFor([3, 4])).toBe('member add s4=h:3,s5=h:4');
+  expect(commandFor([], 0)).toBe('member remove s1');
+  expect(commandFor([3], 0)).toBe('member replace s1 s4=h:3');
+});
 
 /** Returns the number of members after each step of the first cycle. */
 function sizes(): number[] {

@@ -4,22 +4,21 @@
  */
 import { mkdirSync } from 'node:fs';
 import { sleep, waitFor } from '../../../cli/polling.js';
+import { serverIndexOf, withCluster } from '../../harness/processCluster.js';
 import { addAppenders } from '../appending/addAppenders.js';
 import { tagKeys, Workers } from '../appending/workers.js';
 import { gapMs, longestGap } from '../gaps.js';
 import { AppendHistory } from '../history.js';
-import { serverIndexOf, withCluster } from '../killableServers.js';
-import { PeriodicKiller } from '../killer.js';
 import type { KillOptions } from '../killOptions.js';
+import { PeriodicKiller } from '../periodicKiller.js';
 import { takeReadings } from '../readings.js';
-import { StallMonitor } from '../stallWatch.js';
+import { StallMonitor } from '../stallMonitor.js';
 import { outcomeLines } from '../summary.js';
 import type { Print } from '../trial.js';
-import { verifyReadings } from '../verifyReadings.js';
+import { verifyReadings } from '../verify.js';
 import { ChangingCluster } from './changingCluster.js';
-import { memberArgs, runMemberCommand } from './memberCommand.js';
 import { type MemberRound, memberLine, membersSummary, verifyMemberGaps } from './memberRounds.js';
-import { memberStep, stepsPerCycle } from './memberSteps.js';
+import { memberArgs, memberStep, runMemberCommand, stepsPerCycle } from './memberSteps.js';
 
 /** Before the first change, the processes warm up, and then the baseline gap is measured. */
 const warmUpMs = 2_000;

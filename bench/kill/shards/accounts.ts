@@ -6,8 +6,8 @@ import type { Redis } from 'ioredis';
 import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/chance.js';
 import { connectRedis } from '../appending/redisAppender.js';
-import { violationLine } from '../brokenLine.js';
-import { randomStreams } from '../killPurposes.js';
+import { randomStreams } from '../randomStreams.js';
+import { violationLine } from '../verify.js';
 
 const accounts: readonly string[] = Array.from({ length: 24 }, (_, i) => `account:${i}`);
 const senderCount = 12;

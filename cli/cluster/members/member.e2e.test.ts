@@ -7,9 +7,9 @@ import { eventually } from '../../../properties/support/eventually.js';
 import { type CommandRun, Workplace } from '../../commandRun.fixture.js';
 import { freePorts } from '../../freePorts.js';
 import { addressesValue } from '../../optionValues.js';
-import { sendRedisCommands } from '../askRedis.js';
-import { outputOf } from '../printed.fixture.js';
-import { ServeCluster, type ServeClusterMember } from '../serveRun.fixture.js';
+import { outputOf } from '../inProcess.fixture.js';
+import { sendRedisCommands } from '../redisClient.js';
+import { ServeCluster, type ServeClusterMember } from '../serveCluster.fixture.js';
 import { changeMembers, listMembers } from './member.js';
 
 const loopback = '127.0.0.1';

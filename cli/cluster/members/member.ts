@@ -5,10 +5,10 @@
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import { repeatUntilAborted } from '../../polling.js';
 import { Refusal } from '../../refusal.js';
-import { createProgressPrinter } from '../../terminal/progressLines.js';
+import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
-import { sendRedisCommands } from '../askRedis.js';
-import { changeForGroup, type GroupOptions, selectGroups } from '../groups/groupsOf.js';
+import { changeForGroup, type GroupOptions, selectGroups } from '../groups/selectGroups.js';
+import { sendRedisCommands } from '../redisClient.js';
 import { changeProgressText, membersDocument, membersTable } from './membersReport.js';
 import {
   fetchMembersView,

@@ -9,9 +9,9 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { KvReport } from '../../../services/kv/kvReport.js';
 import { addressText } from '../../optionValues.js';
 import { Refusal } from '../../refusal.js';
-import { assertNoError, sendRedisCommands } from '../askRedis.js';
-import type { GroupOptions } from '../groups/groupsOf.js';
-import type { RedisReply } from '../redisReplies.js';
+import type { GroupOptions } from '../groups/selectGroups.js';
+import type { RedisReply } from '../redisClient.js';
+import { assertNoError, sendRedisCommands } from '../redisClient.js';
 
 export interface MembersView extends MembersReport {
   /** The server that reported this view. */

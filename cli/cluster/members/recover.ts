@@ -2,6 +2,7 @@
  * `raftchart recover`: makes one server the only member after a majority of its cluster is lost. It
  * first reports what may be lost, and changes nothing without `--accept-loss`.
  */
+
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,17 +10,11 @@ import { isAlone, objectionToRecovery, recoverAlone } from '../../../actors/memb
 import { type Survey, surveyFolder } from '../../../actors/membership/survey.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
+import { serversOf } from '../../../machines/configuration.js';
 import { inspectGroups } from '../../../services/kv/nodeKvFolder.js';
 import { Refusal, refuse } from '../../refusal.js';
-import { folderContent } from '../foundCluster.js';
-import {
-  adviceLines,
-  lossLines,
-  nextStepLines,
-  recoveryDocument,
-  type SurveyedFolder,
-  surveyLines,
-} from './recoveryReport.js';
+import { wrapText } from '../../terminal/wrapText.js';
+import { folderContent } from '../bootstrapCluster.js';
 
 export interface RecoverOptions {
   /** The folder of the surviving server. */
@@ -95,4 +90,111 @@ async function lastWrittenMs(folder: string): Promise<number> {
   const files = (await readdir(folder)).filter((name) => /\.(log|snap)$/u.test(name));
   const times = files.map(async (name) => (await stat(join(folder, name))).mtimeMs);
   return Math.max(0, ...(await Promise.all(times)));
+}
+
+/** A folder, its survey, and its last modification time in ms since the Unix epoch. */
+export interface SurveyedFolder {
+  readonly folder: string;
+  readonly survey: Survey;
+  readonly writtenMs: number;
+}
+
+/** Describes the folder's state. */
+function surveyLines({ folder, survey, writtenMs }: SurveyedFolder): string[] {
+  const { identity, currentTerm, last, commitIndex, configuration } = survey;
+  return [
+    `server ${identity.serverId} of cluster ${identity.clusterId}, in ${folder}`,
+    `  last written  ${timeText(writtenMs)}`,
+    `  members       ${serversOf(configuration).join(', ')}`,
+    `  term          ${currentTerm}`,
+    `  last entry    ${last.index}, of term ${last.term}`,
+    `  committed     up to ${commitIndex} for certain`,
+  ];
+}
+
+/** Describes what is lost if the server continues alone. */
+function lossLines({ survey }: SurveyedFolder): string[] {
+  const { identity, last, commitIndex } = survey;
+  const id = identity.serverId;
+  const firstUncertain = commitIndex + 1;
+  const uncertain =
+    firstUncertain === last.index
+      ? `entry ${firstUncertain}`
+      : `entries ${firstUncertain} to ${last.index}`;
+  return [
+    '',
+    `If ${id} continues alone`,
+    ...bullet(`entries after ${last.index} are lost, even if they were acknowledged to clients`),
+    ...(firstUncertain > last.index
+      ? []
+      : bullet(`${uncertain} will be committed, even if clients were notified of a failure`)),
+    ...bullet(
+      `${otherMembersText(survey)} can never come back ` +
+        `under the same id; new servers can join ${id}`,
+    ),
+  ];
+}
+
+/** Lists what to check before accepting the loss. */
+function adviceLines({ survey }: SurveyedFolder): string[] {
+  const id = survey.identity.serverId;
+  return [
+    '',
+    'First',
+    ...bullet('look for the other folders: nothing is lost if a majority of the servers can start'),
+    ...bullet(
+      'of several folders, recover the one whose last entry has the highest term, and ' +
+        'among those the highest index',
+    ),
+    ...bullet(
+      `remove the old folders of ${otherMembersText(survey)}: if a majority of them starts while ` +
+        `${id} is down, they revive the old cluster beside this one`,
+    ),
+  ];
+}
+
+/** Lists the steps after the recovery. */
+function nextStepLines({ survey }: SurveyedFolder): string[] {
+  return [
+    '',
+    ...wrapText(
+      `${survey.identity.serverId} is the only member. Start it as before, with "raftchart ` +
+        'serve". Then start new servers with "raftchart serve --join", which says how to add them.',
+    ),
+  ];
+}
+
+function bullet(text: string): string[] {
+  return wrapText(`- ${text}`, '  ');
+}
+
+/** Returns the JSON form of the report. `isAlone`: whether the server is now the only member. */
+function recoveryDocument(surveyed: SurveyedFolder, isAlone: boolean): object {
+  const { folder, writtenMs } = surveyed;
+  const { identity, currentTerm, last, commitIndex, configuration } = surveyed.survey;
+  return {
+    cluster: identity.clusterId,
+    server: identity.serverId,
+    folder,
+    lastWrittenMs: Math.round(writtenMs),
+    term: currentTerm,
+    lastIndex: last.index,
+    lastTerm: last.term,
+    commitIndex,
+    members: serversOf(configuration),
+    isAlone,
+  };
+}
+
+function otherMembersText({ identity, configuration }: Survey): string {
+  const others = serversOf(configuration).filter((id) => id !== identity.serverId);
+  return others.join(others.length === 2 ? ' and ' : ', ');
+}
+
+/** Formats a time as `2026-12-21 10:58:03 UTC`. */
+function timeText(ms: number): string {
+  return new Date(ms)
+    .toISOString()
+    .replace('T', ' ')
+    .replace(/\.\d+Z$/u, ' UTC');
 }

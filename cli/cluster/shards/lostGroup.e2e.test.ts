@@ -12,7 +12,7 @@ import { foundKvServer } from '../../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../../services/kv/nodeKvServer.js';
 import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
 import { freePorts } from '../../freePorts.js';
-import { outputOf } from '../printed.fixture.js';
+import { outputOf } from '../inProcess.fixture.js';
 import { changeShards, showShards } from './shards.js';
 
 const host = '127.0.0.1';

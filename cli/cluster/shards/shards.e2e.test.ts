@@ -7,7 +7,7 @@ import { type CommandRun, Workplace } from '../../commandRun.fixture.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { groupPortOffset } from '../groups/groupPorts.js';
-import { type CommandResult, runInProcess } from '../printed.fixture.js';
+import { type CommandResult, runInProcess } from '../inProcess.fixture.js';
 
 let workspace: Workplace;
 let port: number;

@@ -11,7 +11,7 @@ import { Keyv } from 'keyv';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { FaultyCluster, type TestServerId } from './illCluster.fixture.js';
+import { FaultyCluster, type TestServerId } from './faultyCluster.fixture.js';
 
 let cluster: FaultyCluster;
 let leader: TestServerId;

@@ -2,7 +2,7 @@
 import type { Redis } from 'ioredis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { FaultyCluster, retryingClient, type TestServerId } from './illCluster.fixture.js';
+import { FaultyCluster, retryingClient, type TestServerId } from './faultyCluster.fixture.js';
 
 const dayMs = 24 * 60 * 60 * 1000;
 

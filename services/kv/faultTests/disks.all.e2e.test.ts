@@ -3,7 +3,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { replacement } from '../../../actors/store/remedy.js';
 import { eventually } from '../../../properties/support/eventually.js';
 import { sampleOf, triesAll } from '../../../properties/support/extent.js';
-import { FaultyCluster, redisClient, type TestServerId } from './illCluster.fixture.js';
+import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
 /** Three of these fit in a segment of 16 MiB. */

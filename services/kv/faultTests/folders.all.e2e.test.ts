@@ -6,8 +6,8 @@ import { basename } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
 import { triesAll } from '../../../properties/support/extent.js';
-import { FaultyCluster, redisClient, type TestServerId } from './illCluster.fixture.js';
-import { FaultyServer } from './illServer.fixture.js';
+import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
+import { FaultyServer } from './faultyServer.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
 let cluster: FaultyCluster;

@@ -5,7 +5,7 @@
 import { type Redis, ReplyError } from 'ioredis';
 import { expect } from 'vitest';
 import { aMoment, eventually } from '../../../properties/support/eventually.js';
-import { type FaultyCluster, redisClient, type TestServerId } from './illCluster.fixture.js';
+import { type FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 
 /** `unknown`: the write was sent, but the connection closed before the reply. */
 export type WriteOutcome = 'done' | 'notDone' | 'unknown';

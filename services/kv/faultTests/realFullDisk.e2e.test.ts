@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
-import { FaultyCluster } from './illCluster.fixture.js';
+import { FaultyCluster } from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
 /**

@@ -6,7 +6,7 @@ import {
   redisClient,
   retryingClient,
   type TestServerId,
-} from './illCluster.fixture.js';
+} from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 
 /** If the real machine delayed a server for longer, an election is not the test's fault. */

@@ -1,0 +1,55 @@
+/** Periodically kills and restarts a random server while members change or slots move. */
+
+import { sleep } from '../../cli/polling.js';
+import { draw } from '../../sim/chance.js';
+import type { ServerIndex } from '../harness/processCluster.js';
+import { randomStreams } from './randomStreams.js';
+
+/** The part of a cluster that the killer needs. */
+export interface Restartable {
+  readonly running: readonly ServerIndex[];
+  restart(server: ServerIndex): Promise<void>;
+}
+
+/** Long enough for a killed server to recover, so that a majority stays up. */
+const killIntervalMs = 5_000;
+const stopPollMs = 100;
+
+export class PeriodicKiller {
+  readonly #cluster: Restartable;
+  readonly #seed: number;
+  readonly #loop: Promise<void>;
+  #isStopped = false;
+  #kills = 0;
+
+  constructor(cluster: Restartable, seed: number) {
+    this.#cluster = cluster;
+    this.#seed = seed;
+    this.#loop = this.#killRepeatedly();
+  }
+
+  get kills(): number {
+    return this.#kills;
+  }
+
+  /** Resolves once the last killed server has been restarted. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await this.#loop;
+  }
+
+  async #killRepeatedly(): Promise<void> {
+    while (await this.#waitForNextKill()) {
+      const { running } = this.#cluster;
+      const random = draw(this.#seed, randomStreams.victim, this.#kills, 0);
+      await this.#cluster.restart(running[random % running.length]!);
+      this.#kills++;
+    }
+  }
+
+  async #waitForNextKill(): Promise<boolean> {
+    for (let ms = 0; ms < killIntervalMs && !this.#isStopped; ms += stopPollMs)
+      await sleep(stopPollMs);
+    return !this.#isStopped;
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * Runs an administrative `raftchart` command, as a user would, and retries it while servers are
+ * killed.
+ */
+import { join } from 'node:path';
+import { sleep } from '../../cli/polling.js';
+import { spawnRaftchart } from '../harness/processes.js';
+
+/** A change that has not succeeded within this time counts as stuck. */
+const changeTimeoutMs = 60_000;
+const retryDelayMs = 200;
+
+/**
+ * Resolves when the command succeeds, with the error messages of the failed attempts. Throws on
+ * timeout. Output goes to `<folder>/<name>.log`. An error that matches `alreadyDone` counts as
+ * success, because an earlier attempt took effect.
+ */
+export async function retryCommand(
+  args: readonly string[],
+  ports: readonly number[],
+  folder: string,
+  name: string,
+  alreadyDone?: RegExp,
+): Promise<readonly string[]> {
+  const servers = ports.map((port) => `127.0.0.1:${port}`).join(',');
+  const errors: string[] = [];
+  const deadlineMs = performance.now() + changeTimeoutMs;
+  while (performance.now() < deadlineMs) {
+    const command = spawnRaftchart([...args, `--connect=${servers}`], join(folder, `${name}.log`));
+    const timeout = sleep(deadlineMs - performance.now()).then(() => undefined);
+    const exitCode = await Promise.race([command.ended, timeout]);
+    const lastLine = command.lastLines(1);
+    if (exitCode === 0 || alreadyDone?.test(lastLine) === true) return errors;
+    errors.push(lastLine);
+    if (exitCode === undefined) await command.kill();
+    else await sleep(retryDelayMs);
+  }
+  const reasons = [...new Set(errors)].join('; ');
+  throw new Error(`"${args.join(' ')}" did not succeed within ${changeTimeoutMs} ms: ${reasons}`);
+}

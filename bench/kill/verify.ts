@@ -1,0 +1,214 @@
+/**
+ * Checks the final values against the history of appends: the guarantees of docs/guarantees.md, as
+ * far as append-only values can show them.
+ */
+import type { SentTag } from './history.js';
+import type { Outage } from './rounds.js';
+
+/** A violated guarantee and its one-line description. */
+export interface Violation {
+  readonly guarantee: Guarantee;
+  readonly line: string;
+}
+
+type Guarantee =
+  | 'acknowledged tags are present'
+  | 'applied once'
+  | 'rejected appends are absent'
+  | 'only sent tags are present'
+  | 'the returned length matches'
+  | 'real-time order';
+
+/** An occurrence of a tag in a value. */
+interface TagOccurrence {
+  readonly tag: string;
+  readonly key: string;
+  /** The offset of the tag's end in the value. */
+  readonly end: number;
+}
+
+/**
+ * Returns the guarantees that `values` violates. A tag with unknown outcome may occur once or not
+ * at all.
+ */
+export function verifyTags(
+  sent: readonly SentTag[],
+  values: ReadonlyMap<string, string>,
+): readonly Violation[] {
+  const byTag = new Map(sent.map((append) => [append.tag, append]));
+  const byKey = [...values].map(([key, value]) => occurrencesIn(key, value));
+  const occurrences = byKey.flat();
+  const seen = new Set(occurrences.map(({ tag }) => tag));
+  const appendOf = (occurrence: TagOccurrence): SentTag | undefined => {
+    const append = byTag.get(occurrence.tag);
+    return append?.key === occurrence.key ? append : undefined;
+  };
+  const examples: Record<Guarantee, readonly string[]> = {
+    'acknowledged tags are present': sent
+      .filter(({ tag, outcome }) => outcome.type === 'done' && !seen.has(tag))
+      .map(
+        ({ tag, key, settledMs }) =>
+          `${tag} in ${key}, acknowledged at ${formatSeconds(settledMs)}`,
+      ),
+    'applied once': duplicatesIn(occurrences).map(({ tag, key }) => `${tag} in ${key}, again`),
+    'rejected appends are absent': occurrences
+      .filter((occurrence) => appendOf(occurrence)?.outcome.type === 'notDone')
+      .map(({ tag, key }) => `${tag} in ${key}`),
+    'only sent tags are present': occurrences
+      .filter((occurrence) => appendOf(occurrence) === undefined)
+      .map(({ tag, key }) => `${JSON.stringify(tag)} in ${key}, never sent there`),
+    'the returned length matches': occurrences.flatMap((occurrence) =>
+      checkReturnedLength(occurrence, appendOf(occurrence)),
+    ),
+    'real-time order': byKey.flatMap((keyOccurrences) =>
+      checkRealTimeOrder(keyOccurrences.flatMap((occurrence) => appendOf(occurrence) ?? [])),
+    ),
+  };
+  return Object.entries(examples).flatMap(([guarantee, cases]) =>
+    cases.length === 0
+      ? []
+      : [{ guarantee: guarantee as Guarantee, line: violationLine(guarantee, cases) }],
+  );
+}
+
+function occurrencesIn(key: string, value: string): TagOccurrence[] {
+  let end = 0;
+  return (value.match(/[^;]*;|[^;]+$/gu) ?? []).map((tag) => {
+    end += tag.length;
+    return { tag, key, end };
+  });
+}
+
+/** Returns every occurrence of a tag except its first. */
+function duplicatesIn(occurrences: readonly TagOccurrence[]): TagOccurrence[] {
+  const seen = new Set<string>();
+  return occurrences.filter(({ tag }) => {
+    const isDuplicate = seen.has(tag);
+    seen.add(tag);
+    return isDuplicate;
+  });
+}
+
+/** APPEND returns the new length of the value, so the tag must end at that offset. */
+function checkReturnedLength({ end }: TagOccurrence, sent: SentTag | undefined): string[] {
+  if (sent?.outcome.type !== 'done') return [];
+  const { length = end } = sent.outcome;
+  return length === end
+    ? []
+    : [`${sent.tag} in ${sent.key}, returned ${length} but ends at ${end}`];
+}
+
+/**
+ * Checks real-time order: a tag that was acknowledged before another was sent must precede it.
+ * `inValue` lists the tags of one value in order.
+ */
+function checkRealTimeOrder(inValue: readonly SentTag[]): string[] {
+  let earliest: SentTag | undefined;
+  const examples: string[] = [];
+  for (const append of inValue.toReversed()) {
+    if (earliest !== undefined && earliest.settledMs < append.sentMs) {
+      const [sent, settled] = [formatSeconds(append.sentMs), formatSeconds(earliest.settledMs)];
+      examples.push(
+        `${append.tag} in ${append.key}, sent at ${sent}, ` +
+          `before ${earliest.tag}, settled at ${settled}`,
+      );
+    }
+    const isDone = append.outcome.type === 'done';
+    if (isDone && append.settledMs < (earliest?.settledMs ?? Number.POSITIVE_INFINITY)) {
+      earliest = append;
+    }
+  }
+  return examples.toReversed();
+}
+
+function formatSeconds(ms: number): string {
+  return `${(ms / 1000).toFixed(3)} s`;
+}
+
+const examplesMax = 3;
+
+/** Formats a violated guarantee and its first few examples as one line. */
+export function violationLine(guarantee: string, cases: readonly string[]): string {
+  const examples = cases.slice(0, examplesMax).join('; ');
+  const ellipsis = cases.length > examplesMax ? '; …' : '';
+  return `${guarantee}: violated ${cases.length} times: ${examples}${ellipsis}`;
+}
+
+/**
+ * An acknowledgement sent just before an outage may be read this much later, because it waits in a
+ * socket while the event loop is busy.
+ */
+export const graceMs = 500;
+
+/** Returns a line for each outage during which an append was acknowledged without a majority. */
+export function verifyOutages(
+  sent: readonly SentTag[],
+  outages: readonly Outage[],
+): readonly string[] {
+  return outages.flatMap((outage) => {
+    const violations = sent.filter((tag) => isAcknowledgedDuring(tag, outage));
+    const [first] = violations;
+    if (first === undefined) return [];
+    const [sentAt, acknowledgedAt] = [first.sentMs, first.settledMs].map((ms) =>
+      (ms - outage.fromMs).toFixed(1),
+    );
+    return [
+      `no acknowledgement without a majority: violated ${violations.length} times: ` +
+        `${first.tag}, sent ${sentAt} ms and acknowledged ${acknowledgedAt} ms after the ` +
+        'majority was gone',
+    ];
+  });
+}
+
+function isAcknowledgedDuring(
+  { sentMs, settledMs, outcome }: SentTag,
+  { fromMs, toMs }: Outage,
+): boolean {
+  if (outcome.type !== 'done' || settledMs <= fromMs || settledMs > toMs) return false;
+  return sentMs > fromMs || settledMs > fromMs + graceMs;
+}
+
+/** All values, as read through one server. */
+export interface Reading {
+  /** Names the server and the leader at the time. */
+  readonly source: string;
+  readonly values: ReadonlyMap<string, string>;
+}
+
+/**
+ * Returns a line for each guarantee that a reading violates. A later reading may only extend an
+ * earlier one, which happens when an append with unknown outcome commits late.
+ */
+export function verifyReadings(
+  sent: readonly SentTag[],
+  readings: readonly Reading[],
+): readonly string[] {
+  let lastReading: Reading | undefined;
+  return readings.flatMap((reading) => {
+    const previous = lastReading;
+    lastReading = reading;
+    const isSame = previous !== undefined && differingKeys(previous, reading, equals).length === 0;
+    if (isSame) return [];
+    const violations = verifyTags(sent, reading.values).map(
+      ({ line }) => `${reading.source}: ${line}`,
+    );
+    const keys = previous === undefined ? [] : differingKeys(previous, reading, isPrefix);
+    if (keys.length === 0) return violations;
+    return [
+      ...violations,
+      `${reading.source}: differs from the previous ` +
+        `reading (${previous!.source}): ${keys.join(', ')}`,
+    ];
+  });
+}
+
+type ValuePredicate = (before: string, after: string) => boolean;
+
+const equals: ValuePredicate = (before, after) => before === after;
+const isPrefix: ValuePredicate = (before, after) => after.startsWith(before);
+
+function differingKeys(before: Reading, after: Reading, compare: ValuePredicate): string[] {
+  const keys = new Set([...before.values.keys(), ...after.values.keys()]);
+  const valueOf = ({ values }: Reading, key: string) => values.get(key) ?? '';
+  return [...keys].filter((key) => !compare(valueOf(before, key), valueOf(after, key)));
+}

@@ -1,0 +1,127 @@
+/**
+ * Helpers for benchmarks of sharded clusters: query the groups, move slots, and find keys by slot.
+ */
+
+import { waitFor } from '../../cli/polling.js';
+import type { ShardGroupReport, ShardsReport } from '../../services/kv/hosting/shardsReport.js';
+import { keySlot } from '../../services/kv/store/keySlot.js';
+import { latin1Bytes } from '../../services/kv/store/latin1.js';
+import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
+import type { ShardConfiguration } from '../../services/shards/shardConfiguration.js';
+import type { Shards } from '../../services/shards/shardRanges.js';
+import { RespClient } from '../cluster/respClient.js';
+import { keyName } from '../cluster/workload.js';
+import { serverIndexOf } from '../harness/processCluster.js';
+import type { RaftchartCluster } from '../harness/raftchartCluster.js';
+
+const settleTimeoutMs = 60_000;
+
+/**
+ * Waits until every group owns its planned slots and the leaders are spread over the processes, and
+ * returns the groups.
+ */
+export function settledGroups(cluster: RaftchartCluster): Promise<readonly ShardGroupReport[]> {
+  const { clientPorts, groups: count } = cluster;
+  return waitFor('slots and leaders to settle', settleTimeoutMs, async () => {
+    const groups = await fetchGroups(clientPorts[0]!);
+    const leaders = new Set(groups.map(({ leaderId }) => leaderId));
+    const areLeadersSpread = leaders.size === Math.min(count, clientPorts.length);
+    return groups.length === count && areLeadersSpread && groups.every(isSettled)
+      ? groups
+      : undefined;
+  });
+}
+
+/** Fetches the groups from the process with this Redis port. */
+export async function fetchGroups(port: number): Promise<readonly ShardGroupReport[]> {
+  return (await fetchShardsReport(port)).groups;
+}
+
+function fetchShardsReport(port: number): Promise<ShardsReport> {
+  return adminCommand(port, 'SHARDS');
+}
+
+/** Returns the Redis port of the process that leads a group. */
+export function leaderPort(
+  { clientPorts }: RaftchartCluster,
+  { leaderId }: ShardGroupReport,
+): number {
+  return clientPorts[serverIndexOf(leaderId!)]!;
+}
+
+/**
+ * Does the untimed setup of a move. The returned function performs the move and resolves with its
+ * duration in ms.
+ */
+export async function prepareMove(
+  cluster: RaftchartCluster,
+  move: Omit<Extract<ShardsEvent, { type: 'move' }>, 'type'>,
+): Promise<() => Promise<number>> {
+  const destination = (await settledGroups(cluster)).find(({ name }) => name === move.group)!;
+  const [key] = keysInSlots({ first: move.last, last: move.last }, 1);
+  const waitForLastSlot = () => waitUntilServed(leaderPort(cluster, destination), key!);
+  return async () => {
+    const startMs = performance.now();
+    await applyPlanChange(cluster, { type: 'move', ...move }, waitForLastSlot);
+    return performance.now() - startMs;
+  };
+}
+
+/**
+ * Changes the plan, waits until it is carried out, and returns the groups. Each poll queries all
+ * groups and takes CPU from the measurement, so polling starts only after `waitUntilNearlyDone`.
+ */
+export async function applyPlanChange(
+  cluster: RaftchartCluster,
+  event: ShardsEvent,
+  waitUntilNearlyDone?: () => Promise<void>,
+): Promise<readonly ShardGroupReport[]> {
+  const port = cluster.clientPorts[0]!;
+  const { number } = await adminCommand<ShardConfiguration>(port, 'PLAN', JSON.stringify(event));
+  await waitUntilNearlyDone?.();
+  return waitFor('the slots to settle', settleTimeoutMs, async () => {
+    const { plan, groups } = await fetchShardsReport(port);
+    // The process may not have received the new plan yet.
+    return plan >= number && groups.every(isSettled) ? groups : undefined;
+  });
+}
+
+/** Waits until the process serves the key's slot. Until then it replies `MOVED`, which is cheap. */
+async function waitUntilServed(port: number, key: string): Promise<void> {
+  const client = new RespClient(port);
+  try {
+    await client.command('READONLY');
+    await waitFor(`${key} at port ${port}`, settleTimeoutMs, () =>
+      client.command('EXISTS', key).catch(() => undefined),
+    );
+  } finally {
+    client.close();
+  }
+}
+
+function isSettled({ ranges, rangesPlanned, leaderId, leaving }: ShardGroupReport): boolean {
+  const ownsPlannedSlots = JSON.stringify(ranges) === JSON.stringify(rangesPlanned);
+  return ownsPlannedSlots && leaderId !== null && leaving.length === 0;
+}
+
+async function adminCommand<T>(port: number, ...args: readonly string[]): Promise<T> {
+  const client = new RespClient(port);
+  try {
+    const reply = await client.command('RAFTCHART', ...args);
+    if (reply.type !== 'bulk') throw new Error(`RAFTCHART ${args[0]} did not return a bulk string`);
+    return JSON.parse(new TextDecoder().decode(reply.bytes)) as T;
+  } finally {
+    client.close();
+  }
+}
+
+/** Returns the first `count` benchmark keys that hash into a slot range. */
+export function keysInSlots({ first, last }: Shards, count: number): string[] {
+  const keys: string[] = [];
+  for (let i = 0; keys.length < count; i++) {
+    const key = keyName(i);
+    const slot = keySlot(latin1Bytes(key));
+    if (first <= slot && slot <= last) keys.push(key);
+  }
+  return keys;
+}

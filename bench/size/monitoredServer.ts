@@ -1,0 +1,150 @@
+/** Controls the server processes of the size benchmarks, and reads their reports. */
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { snapshotBase } from '../../actors/store/wal/walSnapshotName.js';
+import { ClusterPoller } from '../../cli/cluster/clusterPolling.js';
+import { freePorts } from '../../cli/freePorts.js';
+import type { ManagedProcess } from '../../cli/managedProcess.js';
+import { waitFor } from '../../cli/polling.js';
+import type { Settings } from '../../machines/settings.js';
+import type { KvServerOptions } from '../../services/kv/kvServerOptions.js';
+import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
+import { RespClient } from '../cluster/respClient.js';
+import { spawnNode } from '../harness/processes.js';
+import { firstTimeWhen, parseReports, type ServerReport } from './serverReports.js';
+
+const serverPath = fileURLToPath(new URL('./reportingServerMain.js', import.meta.url));
+/** Timeout for every wait. */
+const waitTimeoutMs = 120_000;
+
+export class MonitoredServer {
+  readonly options: KvServerOptions;
+  readonly #logPath: string;
+  #process: ManagedProcess | undefined;
+  #startCount = 0;
+  /** When the process was last started, in ms since the Unix epoch. */
+  startedMs = 0;
+
+  constructor(options: KvServerOptions) {
+    this.options = options;
+    this.#logPath = `${options.folder}.log`;
+  }
+
+  get redisPort(): number {
+    return this.options.redisPort;
+  }
+
+  /** Initializes the server's empty folder. */
+  async bootstrap(): Promise<void> {
+    await promisify(foundKvServer)(this.options);
+  }
+
+  start(): void {
+    this.startedMs = performance.timeOrigin + performance.now();
+    const logPath = `${this.#logPath}${++this.#startCount}`;
+    this.#process = spawnNode([serverPath, JSON.stringify(this.options)], logPath);
+  }
+
+  /** Returns the reports since the last start. */
+  reports(): ServerReport[] {
+    return parseReports(this.#process?.output() ?? '');
+  }
+
+  /** Waits until `check` returns a value for the reports. Throws if the process exits first. */
+  waitForReport<T>(
+    description: string,
+    check: (reports: readonly ServerReport[]) => T | undefined,
+  ): Promise<T> {
+    return waitFor(`${description} at ${this.options.id}`, waitTimeoutMs, () => {
+      this.#process?.assertRunning();
+      return check(this.reports());
+    });
+  }
+
+  /** Returns the same server with another folder and other settings. */
+  withFolder(folder: string, settings: Partial<Settings>): MonitoredServer {
+    return new MonitoredServer({ ...this.options, folder, settings });
+  }
+
+  /** Takes a snapshot, and returns when it was complete, in ms since the Unix epoch. */
+  async snapshot(): Promise<number> {
+    const targetIndex = this.reports().at(-1)!.status.lastApplied;
+    const client = new RespClient(this.redisPort);
+    try {
+      await client.command('RAFTCHART', 'SNAPSHOT');
+    } finally {
+      client.close();
+    }
+    return this.waitForReport('a snapshot', (reports) =>
+      firstTimeWhen(reports, ({ snapshotIndex }) => snapshotIndex >= targetIndex),
+    );
+  }
+
+  /** Takes a snapshot that covers `entries`, and waits until the log is compacted. */
+  async compact(entries: number): Promise<void> {
+    await this.waitForReport('all entries to be applied', (reports) =>
+      firstTimeWhen(reports, ({ lastApplied }) => lastApplied >= entries),
+    );
+    await this.snapshot();
+    await this.waitForReport('a compacted log', (reports) =>
+      firstTimeWhen(reports, ({ baseIndex }) => baseIndex > 0),
+    );
+  }
+
+  /** Returns the size of the largest snapshot file in the folder, or 0. */
+  snapshotBytes(): number {
+    const { folder } = this.options;
+    const names = readdirSync(folder).filter((name) => snapshotBase(0, name) !== undefined);
+    return Math.max(0, ...names.map((name) => statSync(join(folder, name)).size));
+  }
+
+  /** Suspends or resumes the process. */
+  signal(signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#process!.signal(signal);
+  }
+
+  /** Sends SIGKILL, and resolves when the process has exited. */
+  async kill(): Promise<void> {
+    const child = this.#process;
+    this.#process = undefined;
+    await child?.kill();
+  }
+}
+
+/** Waits until the servers have a leader and have applied its log, and returns the leader. */
+export async function findLeader(servers: readonly MonitoredServer[]): Promise<MonitoredServer> {
+  const statuses = async () =>
+    servers.map((server) => {
+      const status = server.reports().at(-1)?.status;
+      return status && { ...status, leaderId: status.leaderId ?? null };
+    });
+  const { id } = await new ClusterPoller(statuses, waitTimeoutMs).converged();
+  return servers.find(({ options }) => options.id === id)!;
+}
+
+/**
+ * Creates `count` servers of one cluster, named s1, s2..., with free ports and folders under
+ * `folder`.
+ */
+export async function createMonitoredServers(
+  folder: string,
+  count: number,
+  settings: Partial<Settings> = {},
+): Promise<MonitoredServer[]> {
+  const ports = await freePorts(2 * count);
+  const ids = Array.from({ length: count }, (_, i) => `s${i + 1}`);
+  const servers = Object.fromEntries(ids.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
+  return ids.map(
+    (id, i) =>
+      new MonitoredServer({
+        id,
+        cluster: 'size',
+        servers,
+        folder: join(folder, id),
+        redisPort: ports[count + i]!,
+        settings,
+      }),
+  );
+}

@@ -1,0 +1,80 @@
+/**
+ * Bootstraps the additional groups of a local cluster. As with the first group, this happens once:
+ * a folder that is empty while the others have been used was wiped, and is not bootstrapped again.
+ */
+import { promisify } from 'node:util';
+import { surveyFolder } from '../../../actors/membership/survey.js';
+import { nodeDisk } from '../../../actors/store/nodeDisk.js';
+import { groupName } from '../../../services/kv/hosting/groupName.js';
+import { groupFolder, inspectGroups } from '../../../services/kv/nodeKvFolder.js';
+import { Refusal, refuse } from '../../refusal.js';
+import { bootstrapServers, emptyServers } from '../bootstrapCluster.js';
+import type { ClusterPlan, PlannedServer } from '../clusterPlan.js';
+import { groupPort } from './groupPorts.js';
+
+/** Returns the highest group number in any server's folder, and at least 1. */
+export async function countExistingGroups({ servers }: ClusterPlan): Promise<number> {
+  const inspections = servers.map(({ folder }) => promisify(inspectGroups)(folder).catch(refuse));
+  const numbers = (await Promise.all(inspections))
+    .flat()
+    .map(({ number: groupNumber }) => groupNumber);
+  return Math.max(1, ...numbers);
+}
+
+/** Returns the plan of one group, with that group's name, ports and folders. */
+export function planOfGroup(
+  { cluster, folder, servers }: ClusterPlan,
+  groupNumber: number,
+): ClusterPlan {
+  return {
+    cluster: groupName(cluster, groupNumber),
+    folder,
+    servers: servers.map((server) => ({
+      ...server,
+      raftPort: groupPort(server.raftPort, groupNumber),
+      folder: groupFolder(server.folder, groupNumber),
+    })),
+  };
+}
+
+/**
+ * Bootstraps the missing groups, and returns a warning for each group with lost data. A group
+ * without a majority does not prevent the others from starting. Rejects with a {@link Refusal}.
+ */
+export async function bootstrapGroups(
+  plan: ClusterPlan,
+  count: number,
+): Promise<readonly string[]> {
+  const warnings: string[] = [];
+  for (let groupNumber = 2; groupNumber <= count; groupNumber++) {
+    const group = planOfGroup(plan, groupNumber);
+    const empty = await emptyServers(group);
+    if (empty.length === 0) continue;
+    const bootstrapped = group.servers.filter((server) => !empty.includes(server));
+    const isNew = (await Promise.all(bootstrapped.map(hasNeverRun))).every(Boolean);
+    if (isNew) await bootstrapServers(group, empty);
+    else
+      warnings.push(
+        `${empty.map(({ folder }) => folder).join(' and ')}: no data of ${group.cluster}`,
+      );
+  }
+  return warnings;
+}
+
+/** Returns whether the server was bootstrapped but never ran, as after an interrupted bootstrap. */
+async function hasNeverRun({ folder }: PlannedServer): Promise<boolean> {
+  const survey = await promisify(surveyFolder)(nodeDisk(folder)).catch(refuse);
+  return survey?.last.index === 1 && survey.currentTerm === 1;
+}
+
+/**
+ * Returns the requested number of groups, by default the existing one. Throws if fewer are
+ * requested than exist.
+ */
+export function resolveGroupCount(existing: number, requested: number | undefined): number {
+  if (requested === undefined || requested >= existing) return requested ?? existing;
+  const remedy =
+    'to have fewer, start all of them, move the keys of the last one to the others with ' +
+    `"raftchart shards remove", and then remove its folders, groups/${existing}`;
+  throw new Refusal(`this cluster has ${existing} groups, not ${requested}; ${remedy}`);
+}

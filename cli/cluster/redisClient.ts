@@ -1,0 +1,151 @@
+/**
+ * The CLI's minimal Redis client: it connects, sends a few commands, reads their replies and
+ * disconnects. It supports neither array replies nor RESP3.
+ */
+import { connect } from 'node:net';
+import type { Address } from '../../actors/transport/address.js';
+import { addressText } from '../optionValues.js';
+import { Refusal } from '../refusal.js';
+
+/** Default timeout for replies. A server itself gives up on a command after 5,000 ms. */
+export const defaultReplyTimeoutMs = 10_000;
+
+/**
+ * Sends the commands as one pipeline, preceded by AUTH if there is a password. Rejects with a
+ * {@link Refusal}.
+ */
+export async function sendRedisCommands(
+  address: Address,
+  commands: readonly (readonly string[])[],
+  password?: string,
+  timeoutMs = defaultReplyTimeoutMs,
+): Promise<readonly RedisReply[]> {
+  if (password === undefined) return exchange(address, commands, timeoutMs);
+  const pipeline = [['AUTH', password], ...commands];
+  const [authReply, ...replies] = await exchange(address, pipeline, timeoutMs);
+  assertNoError(address, authReply!);
+  return replies;
+}
+
+/** Throws a {@link Refusal} that quotes the reply if it is an error. */
+export function assertNoError(address: Address, reply: RedisReply): void {
+  if (reply.type === 'error') throw new Refusal(`${addressText(address)} replied: ${reply.text}`);
+}
+
+function exchange(
+  address: Address,
+  commands: readonly (readonly string[])[],
+  timeoutMs: number,
+): Promise<readonly RedisReply[]> {
+  return new Promise((resolve, reject) => {
+    const parser = new ReplyParser();
+    let isSent = false;
+    const socket = connect(address);
+    const fail = (reason: string): void => {
+      clearTimeout(timer);
+      socket.destroy();
+      reject(
+        new Refusal(
+          isSent ? noReplyMessage(address, reason, commands) : unreachableMessage(address, reason),
+        ),
+      );
+    };
+    const timer = setTimeout(() => fail(`no reply within ${timeoutMs / 1000} s`), timeoutMs);
+    socket.on('connect', () => {
+      isSent = true;
+      socket.write(commands.map(encodeCommand).join(''));
+    });
+    socket.on('error', ({ code, message }: NodeJS.ErrnoException) =>
+      fail(code === 'ECONNREFUSED' ? 'connection refused' : message),
+    );
+    socket.on('close', () => fail('it closed the connection'));
+    socket.on('data', (chunk) => {
+      const parseError = parser.push(chunk);
+      if (parseError !== undefined) return fail(parseError);
+      if (parser.replies.length < commands.length) return;
+      clearTimeout(timer);
+      socket.destroy();
+      resolve(parser.replies);
+    });
+  });
+}
+
+function unreachableMessage(address: Address, reason: string): string {
+  const remedy = 'start servers with "raftchart start", or name a running one with --connect';
+  return `no server at ${addressText(address)} (${reason}); ${remedy}`;
+}
+
+function noReplyMessage(
+  address: Address,
+  reason: string,
+  commands: readonly (readonly string[])[],
+): string {
+  const remedy = commands.some(([name]) => name === 'SET')
+    ? 'the key may have been set anyway: check before you retry'
+    : 'is this its Redis port? Servers use a different port among themselves';
+  return `${addressText(address)} did not reply (${reason}); ${remedy}`;
+}
+
+function encodeCommand(args: readonly string[]): string {
+  const bulks = args.map((arg) => `$${new TextEncoder().encode(arg).length}\r\n${arg}\r\n`);
+  return `*${args.length}\r\n${bulks.join('')}`;
+}
+
+export type RedisReply =
+  | { readonly type: 'text' | 'error'; readonly text: string }
+  | { readonly type: 'bytes'; readonly bytes: Uint8Array }
+  | { readonly type: 'null' };
+
+/** Well above the 8 MiB that a server allows for a value. */
+const replyBytesMax = 64 * 1024 * 1024;
+const lineFeed = 10;
+
+/** Parses replies from a stream of chunks. */
+export class ReplyParser {
+  readonly replies: RedisReply[] = [];
+  #partialReply = new Uint8Array(0);
+
+  /** Parses a chunk. Returns an error message if the data is invalid. */
+  push(chunk: Uint8Array): string | undefined {
+    const bytes = concatBytes(this.#partialReply, chunk);
+    let offset = 0;
+    for (;;) {
+      const reply = parseReply(bytes, offset);
+      if (typeof reply === 'string') return reply;
+      if (reply === undefined) break;
+      this.replies.push(reply.reply);
+      offset = reply.end;
+    }
+    this.#partialReply = bytes.slice(offset);
+    return this.#partialReply.length > replyBytesMax ? 'its reply is too long' : undefined;
+  }
+}
+
+/**
+ * Parses the reply at `start`. Returns undefined if it is incomplete, or an error message if it is
+ * invalid.
+ */
+function parseReply(
+  bytes: Uint8Array,
+  start: number,
+): { readonly reply: RedisReply; readonly end: number } | string | undefined {
+  const lineEnd = bytes.indexOf(lineFeed, start) + 1;
+  if (lineEnd === 0) return undefined;
+  const line = new TextDecoder().decode(bytes.subarray(start, lineEnd)).trimEnd();
+  const text = line.slice(1);
+  if (line.startsWith('-')) return { reply: { type: 'error', text }, end: lineEnd };
+  if (line.startsWith('+') || line.startsWith(':'))
+    return { reply: { type: 'text', text }, end: lineEnd };
+  if (line === '$-1') return { reply: { type: 'null' }, end: lineEnd };
+  if (!/^\$\d{1,9}$/u.test(line)) return 'it does not speak the Redis protocol';
+  const end = lineEnd + Number(text);
+  if (bytes.length < end + 2) return undefined;
+  return { reply: { type: 'bytes', bytes: bytes.slice(lineEnd, end) }, end: end + 2 };
+}
+
+function concatBytes(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
+  const result = new Uint8Array(first.length + second.length);
+  result.set(first);
+  result.set(second, first.length);
+  return result;
+}

@@ -1,0 +1,74 @@
+/** Fetches the status reports of servers, and finds the leader among them. */
+import type { Address } from '../../actors/transport/address.js';
+import type { KvReport } from '../../services/kv/kvReport.js';
+import { addressText } from '../optionValues.js';
+import { Refusal } from '../refusal.js';
+import { assertNoError, defaultReplyTimeoutMs, sendRedisCommands } from './redisClient.js';
+
+/** The options of commands that query several servers. */
+export interface ServersOptions {
+  readonly connect: readonly Address[];
+  readonly password?: string;
+}
+
+/** One server's report, or the error that prevented it. */
+export interface ReportResult {
+  readonly address: Address;
+  readonly report: KvReport | undefined;
+  readonly error: Refusal | undefined;
+}
+
+/** Queries all servers concurrently. A server that fails yields a result with `error`. */
+export function fetchReports(
+  { connect, password }: ServersOptions,
+  timeoutMs = defaultReplyTimeoutMs,
+): Promise<readonly ReportResult[]> {
+  return Promise.all(
+    connect.map(async (address): Promise<ReportResult> => {
+      try {
+        const report = await fetchReport(address, password, timeoutMs);
+        return { address, report, error: undefined };
+      } catch (error) {
+        if (!(error instanceof Refusal)) throw error;
+        return { address, report: undefined, error };
+      }
+    }),
+  );
+}
+
+/** Fetches one server's report. Rejects with a {@link Refusal}. */
+export async function fetchReport(
+  address: Address,
+  password: string | undefined,
+  timeoutMs = defaultReplyTimeoutMs,
+): Promise<KvReport> {
+  const [reply] = await sendRedisCommands(address, [['RAFTCHART', 'STATUS']], password, timeoutMs);
+  const isOtherProduct = reply?.type === 'error' && reply.text.startsWith('ERR unknown command');
+  if (!isOtherProduct) assertNoError(address, reply!);
+  const report = reply?.type === 'bytes' ? parseReport(reply.bytes) : undefined;
+  if (report !== undefined) return report;
+  throw new Refusal(`the server at ${addressText(address)} is not a raftchart server`);
+}
+
+/**
+ * Returns the report of the leader with the highest term. A deposed leader may still claim the
+ * role.
+ */
+export function leaderReport(results: readonly ReportResult[]): KvReport | undefined {
+  const leaders = results.flatMap(({ report }) => (report?.role === 'leader' ? report : []));
+  return leaders.sort((a, b) => b.term - a.term)[0];
+}
+
+/** Returns the error of the first server that failed. */
+export function firstError(results: readonly ReportResult[]): Refusal | undefined {
+  return results.find(({ error: refusal }) => refusal !== undefined)?.error;
+}
+
+function parseReport(bytes: Uint8Array): KvReport | undefined {
+  try {
+    const report = JSON.parse(new TextDecoder().decode(bytes)) as KvReport | null;
+    return typeof report?.id === 'string' ? report : undefined;
+  } catch {
+    return undefined;
+  }
+}
