@@ -23,16 +23,16 @@ const sumStateMachine = fromReducer({
 /** Prints the table, and returns whether the target was met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
   const load: LoadItem<number>[] = [];
-  for (let at = 600; at < durationMs; at += 1_000 / requestsPerSecond) {
-    load.push({ at, client: load.length % 5, command: load.length });
+  for (let atMs = 600; atMs < durationMs; atMs += 1_000 / requestsPerSecond) {
+    load.push({ at: atMs, client: load.length % 5, command: load.length });
   }
   print('Simulator: 5 servers, with codec, log store and all invariants, one core');
   measure(scheduleWith(load)); // warm-up
-  const busy = Array.from({ length: rounds }, () => measure(scheduleWith(load)));
-  const idle = Array.from({ length: rounds }, () => measure(scheduleWith([])));
-  const rate = median(busy.map((m) => m.eventsPerSecond));
-  report(print, `${requestsPerSecond} requests per virtual second`, busy);
-  report(print, 'idle', idle);
+  const loadedSpeeds = Array.from({ length: rounds }, () => measure(scheduleWith(load)));
+  const idleSpeeds = Array.from({ length: rounds }, () => measure(scheduleWith([])));
+  const rate = median(loadedSpeeds.map((speed) => speed.eventsPerSecond));
+  report(print, `${requestsPerSecond} requests per virtual second`, loadedSpeeds);
+  report(print, 'idle', idleSpeeds);
   const isMet = rate >= targetEventsPerSecond;
   print(
     `  target: ${targetEventsPerSecond / 1_000} k events ` +
@@ -66,7 +66,7 @@ function report(
   label: string,
   speeds: readonly SimulatorSpeed[],
 ): void {
-  const rate = Math.round(median(speeds.map((m) => m.eventsPerSecond)));
-  const times = Math.round(median(speeds.map((m) => m.timesRealTime)));
+  const rate = Math.round(median(speeds.map((speed) => speed.eventsPerSecond)));
+  const times = Math.round(median(speeds.map((speed) => speed.timesRealTime)));
   print(`  ${label}: ${rate.toLocaleString('en')} events per CPU second, ${times} times real time`);
 }

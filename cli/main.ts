@@ -53,10 +53,10 @@ function reportError(error: unknown): void {
     process.exitCode = error.exitCode === 0 ? 0 : exitCode.badUsage;
     return;
   }
-  const refusal = asCliError(error);
-  process.exitCode = refusal?.exitCode ?? exitCode.failed;
-  if (refusal !== undefined) {
-    console.error(`raftchart: ${refusal.message}`);
+  const cliError = asCliError(error);
+  process.exitCode = cliError?.exitCode ?? exitCode.failed;
+  if (cliError !== undefined) {
+    console.error(`raftchart: ${cliError.message}`);
     return;
   }
   const { message, stack = '' } = error instanceof Error ? error : new Error(String(error));

@@ -49,14 +49,14 @@ export async function run(print: Print): Promise<boolean> {
   }
   print(`etcd ${version}, node ${process.version}`);
   const folder = makeBenchFolder();
-  const missed = await compareContenders(
+  const missedTargets = await compareContenders(
     await raftchartContender(folder),
     await etcdContender(folder),
     folder,
     print,
   );
-  for (const line of missed) print(line);
-  return missed.length === 0;
+  for (const line of missedTargets) print(line);
+  return missedTargets.length === 0;
 }
 
 /**
@@ -70,8 +70,8 @@ export async function compareContenders(
 ): Promise<string[]> {
   const contenders = [subject, baseline];
   try {
-    const { megabytes } = await prepare(subject, folder, print);
-    await prepare(baseline, folder, print);
+    const { megabytes } = await prepareContender(subject, folder, print);
+    await prepareContender(baseline, folder, print);
     const ratios: Comparison[] = [];
     let otherCores = 0;
     for (const target of targets) {
@@ -92,12 +92,16 @@ export async function compareContenders(
 }
 
 /** Starts a contender, checks its durability and writes every key once. Returns its idle cost. */
-async function prepare(contender: Contender, folder: string, print: Print): Promise<IdleCost> {
+async function prepareContender(
+  contender: Contender,
+  folder: string,
+  print: Print,
+): Promise<IdleCost> {
   await contender.cluster.startAll({ bootstrap: true });
-  const idle = await measureIdleCost(contender);
+  const idleCost = await measureIdleCost(contender);
   print(
-    `${contender.name}: idle servers use ${formatNumber(idle.cpuPercent)} % of one processor ` +
-      `together, and ${idle.megabytes.map((size) => size.toFixed(0)).join(', ')} MB of memory`,
+    `${contender.name}: idle servers use ${formatNumber(idleCost.cpuPercent)} % of one processor ` +
+      `together, and ${idleCost.megabytes.map((size) => size.toFixed(0)).join(', ')} MB of memory`,
   );
   await checkSyncs(contender, folder, print);
   await checkCrashRecovery(contender, print);
@@ -107,7 +111,7 @@ async function prepare(contender: Contender, folder: string, print: Print): Prom
   } finally {
     load.close();
   }
-  return idle;
+  return idleCost;
 }
 
 function printRatios(
@@ -116,13 +120,11 @@ function printRatios(
   ratios: readonly Comparison[],
   print: Print,
 ): void {
-  const rows = ratios.map(
-    ({ target, throughputRatio: bySpeed, cpuEfficiencyRatio: byProcessor, missed }) => [
-      workloadLabel(target),
-      ...[bySpeed, byProcessor, target.ratioMin].map((ratio) => ratio.toFixed(2)),
-      missed === undefined ? 'met' : 'missed',
-    ],
-  );
+  const rows = ratios.map(({ target, throughputRatio, cpuEfficiencyRatio, missed }) => [
+    workloadLabel(target),
+    ...[throughputRatio, cpuEfficiencyRatio, target.ratioMin].map((ratio) => ratio.toFixed(2)),
+    missed === undefined ? 'met' : 'missed',
+  ]);
   const header = ['', 'operations/s', 'per server-CPU-s', 'at least', ''];
   print('');
   print(`${subject.name} as a multiple of ${baseline.name}`);

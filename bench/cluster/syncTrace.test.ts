@@ -35,7 +35,7 @@ describe('parsing strace output', () => {
       '78 1700000000.700500 <... pwritev resumed>) = 9 <0.000400>',
     ].join('\n');
     const syncs = parseSyncs(trace, new Set([21]));
-    expect(syncs.map(({ endMs: endedMs }) => Math.round(endedMs * 10) / 10)).toEqual([
+    expect(syncs.map(({ endMs }) => Math.round(endMs * 10) / 10)).toEqual([
       1_700_000_000_500.2, 1_700_000_000_700.4,
     ]);
   });

@@ -32,17 +32,7 @@ export function killRows(
 ): readonly KillRow[] {
   const kills = gaps.filter(({ round }) => round.fault === 'kill leader');
   return kills.map(
-    ({
-      round: {
-        number,
-        beganMs,
-        endedMs,
-        recoveredMs: wholeMs,
-        leaderBefore: before,
-        leaderAfter: after,
-      },
-      longest,
-    }) => ({
+    ({ round: { number, beganMs, endedMs, recoveredMs, leaderBefore, leaderAfter }, longest }) => ({
       number,
       counts: countsPerBin(
         acknowledgedMs,
@@ -54,8 +44,8 @@ export function killRows(
         fromMs: roundToTenths(longest.fromMs - beganMs),
         toMs: roundToTenths(longest.toMs - beganMs),
       },
-      wholeMs: roundToTenths(wholeMs - beganMs),
-      leaders: [leaderIdOf(before), leaderIdOf(after)],
+      wholeMs: roundToTenths(recoveredMs - beganMs),
+      leaders: [leaderIdOf(leaderBefore), leaderIdOf(leaderAfter)],
     }),
   );
 }
@@ -88,20 +78,20 @@ const { binMs, beforeMs, afterMs } = rowWindow;
 
 /** Layout, in pixels. */
 const width = 960;
-const left = 84;
-const right = 92;
-const top = 96;
+const marginLeft = 84;
+const marginRight = 92;
+const marginTop = 96;
 const rowHeight = 26;
 const curveHeight = 21;
-const bottom = 56;
-const pixelsPerMs = (width - left - right) / (beforeMs + afterMs);
+const marginBottom = 56;
+const pixelsPerMs = (width - marginLeft - marginRight) / (beforeMs + afterMs);
 
 /** Returns a self-contained SVG, without external fonts, scripts or images. */
 export function plotKills(kills: readonly KillRow[], theme: PlotTheme): string {
   const counts = kills.flatMap((kill) => kill.counts);
   // Clips the top 1 % of the counts, which would flatten the rest.
   const countMax = Math.max(1, percentile(Float64Array.from(counts).sort(), 99));
-  const height = top + kills.length * rowHeight + bottom;
+  const height = marginTop + kills.length * rowHeight + marginBottom;
   const { title, figures } = captionsOf(kills);
   const description = `${title}. ${kills.map(altTextOf).join(' ')}`;
   return [
@@ -113,8 +103,8 @@ export function plotKills(kills: readonly KillRow[], theme: PlotTheme): string {
     `<rect class="paper" width="${width}" height="${height}" rx="8"/>`,
     `<text class="title" x="24" y="36">${title}</text>`,
     `<text class="hint" x="24" y="58">${figures}</text>`,
-    ...kills.flatMap((kill, i) => drawRow(kill, countMax, top + (i + 1) * rowHeight)),
-    ...drawAxis(top + kills.length * rowHeight, countMax),
+    ...kills.flatMap((kill, i) => drawRow(kill, countMax, marginTop + (i + 1) * rowHeight)),
+    ...drawAxis(marginTop + kills.length * rowHeight, countMax),
     '</svg>',
     '',
   ].join('\n');
@@ -146,16 +136,16 @@ function drawRow(kill: KillRow, countMax: number, baselineY: number): string[] {
   return [
     `<rect class="gap" x="${roundToSteps(from)}" y="${baselineY - curveHeight}" ` +
       `width="${roundToSteps(to - from)}" height="${curveHeight}"/>`,
-    `<path class="ink" transform="translate(${left} ${baselineY}) ${scale}" ` +
+    `<path class="ink" transform="translate(${marginLeft} ${baselineY}) ${scale}" ` +
       `d="${histogramPath(counts, countMax)}"/>`,
-    `<path class="rule" d="M${left} ${baselineY}H${width - right}"/>`,
-    `<text class="label end" x="${left - 14}" y="${baselineY - 6}">kill ${number}</text>`,
+    `<path class="rule" d="M${marginLeft} ${baselineY}H${width - marginRight}"/>`,
+    `<text class="label end" x="${marginLeft - 14}" y="${baselineY - 6}">kill ${number}</text>`,
     `<text class="gapText" x="${roundToSteps((from + to) / 2)}" y="${baselineY - 6}">` +
       `${gapMs(gap).toFixed(0)} ms</text>`,
     ...(wholeMs <= afterMs
       ? [`<circle class="whole" cx="${roundToSteps(xOf(wholeMs))}" cy="${baselineY}" r="3"/>`]
       : []),
-    `<text class="label" x="${width - right + 14}" ` +
+    `<text class="label" x="${width - marginRight + 14}" ` +
       `y="${baselineY - 6}">${leaders.join(' → ')}</text>`,
   ];
 }
@@ -180,19 +170,19 @@ function histogramPath(counts: readonly number[], countMax: number): string {
 }
 
 function drawAxis(baselineY: number, countMax: number): string[] {
-  const marks = [500, 1_000, 1_500];
+  const tickTimesMs = [500, 1_000, 1_500];
   const killX = roundToSteps(xOf(0));
   return [
-    `<path class="kill" d="M${killX} ${top - 6}V${baselineY}"/>`,
-    `<text class="killText" x="${killX}" y="${top - 12}">kill -9</text>`,
-    `<text class="label" x="${width - right + 14}" y="${top - 12}">leaders</text>`,
-    ...marks.map(
+    `<path class="kill" d="M${killX} ${marginTop - 6}V${baselineY}"/>`,
+    `<text class="killText" x="${killX}" y="${marginTop - 12}">kill -9</text>`,
+    `<text class="label" x="${width - marginRight + 14}" y="${marginTop - 12}">leaders</text>`,
+    ...tickTimesMs.map(
       (ms) =>
         `<text class="label middle" x="${roundToSteps(xOf(ms))}" y="${baselineY + 20}">` +
         `+${ms / 1_000} s</text>`,
     ),
-    `<circle class="whole" cx="${left + 3}" cy="${baselineY + 38}" r="3"/>`,
-    `<text class="label" x="${left + 14}" y="${baselineY + 42}">the killed server has ` +
+    `<circle class="whole" cx="${marginLeft + 3}" cy="${baselineY + 38}" r="3"/>`,
+    `<text class="label" x="${marginLeft + 14}" y="${baselineY + 42}">the killed server has ` +
       `restarted and caught up; full height is ${countMax} or more appends per ${binMs} ` +
       'ms</text>',
   ];
@@ -200,7 +190,7 @@ function drawAxis(baselineY: number, countMax: number): string[] {
 
 function xOf(ms: number): number {
   const clampedMs = Math.min(Math.max(ms, -beforeMs), afterMs);
-  return left + (clampedMs + beforeMs) * pixelsPerMs;
+  return marginLeft + (clampedMs + beforeMs) * pixelsPerMs;
 }
 
 function roundToSteps(value: number, steps = 10): number {
@@ -208,18 +198,18 @@ function roundToSteps(value: number, steps = 10): number {
 }
 
 function styleOf({
-  background: paper,
+  background,
   text,
   hint,
   rule,
-  histogram: ink,
+  histogram,
   kill,
   gap,
-  recovered: whole,
+  recovered,
 }: PlotTheme): string {
   return [
     'text{font:12px sans-serif}',
-    `.paper{fill:${paper}}`,
+    `.paper{fill:${background}}`,
     `.title{font-size:19px;font-weight:700;fill:${text}}`,
     `.hint{font-size:13.5px;fill:${hint}}`,
     `.label{fill:${hint}}`,
@@ -227,8 +217,8 @@ function styleOf({
     `.gap{fill:${gap}}`,
     `.gapText,.killText{font-weight:600;fill:${kill}}`,
     `.kill{stroke:${kill};stroke-width:1.5}`,
-    `.ink{fill:${ink}}`,
+    `.ink{fill:${histogram}}`,
     `.rule{stroke:${rule}}`,
-    `.whole{fill:${whole}}`,
+    `.whole{fill:${recovered}}`,
   ].join('');
 }

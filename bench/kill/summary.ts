@@ -16,22 +16,14 @@ export const clientNames = { r: 'ioredis', c: 'Clerk' } as const;
 
 /** Formats a completed round, in which `count` appends were acknowledged. */
 export function roundLine({ round, longest }: RoundGaps, count: number): string {
-  const {
-    fault,
-    number,
-    leaderBefore: before,
-    leaderAfter: after,
-    beganMs,
-    recoveredMs: wholeMs,
-    endedMs,
-    stallMs,
-  } = round;
+  const { fault, number, leaderBefore, leaderAfter, beganMs, recoveredMs, endedMs, stallMs } =
+    round;
   const perSecond = formatCount(Math.round((count / (endedMs - beganMs)) * 1_000));
   return [
     `${fault} ${number}`.padEnd(17),
-    `${before} -> ${after}`.padEnd(20),
+    `${leaderBefore} -> ${leaderAfter}`.padEnd(20),
     `gap ${gapMs(longest).toFixed(0).padStart(5)} ms`,
-    `recovered after ${((wholeMs - beganMs) / 1_000).toFixed(2)} s`,
+    `recovered after ${((recoveredMs - beganMs) / 1_000).toFixed(2)} s`,
     `stall ${stallMs.toFixed(0).padStart(3)} ms`,
     `${perSecond} per second`,
   ].join('  ');

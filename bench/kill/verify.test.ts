@@ -102,7 +102,7 @@ function sent(
 }
 
 const violatedGuarantees = (tags: readonly SentTag[], value: string) =>
-  verifyTags(tags, new Map([['k', value]])).map(({ guarantee: promise }) => promise);
+  verifyTags(tags, new Map([['k', value]])).map(({ guarantee }) => guarantee);
 
 describe('verifying tags', () => {
   it('passes if each acknowledged tag occurs once', () => {

@@ -103,19 +103,25 @@ function checkReturnedLength({ end }: TagOccurrence, sent: SentTag | undefined):
  * `inValue` lists the tags of one value in order.
  */
 function checkRealTimeOrder(inValue: readonly SentTag[]): string[] {
-  let earliest: SentTag | undefined;
+  let earliestAcknowledged: SentTag | undefined;
   const examples: string[] = [];
   for (const append of inValue.toReversed()) {
-    if (earliest !== undefined && earliest.settledMs < append.sentMs) {
-      const [sent, settled] = [formatSeconds(append.sentMs), formatSeconds(earliest.settledMs)];
+    if (earliestAcknowledged !== undefined && earliestAcknowledged.settledMs < append.sentMs) {
+      const [sent, settled] = [
+        formatSeconds(append.sentMs),
+        formatSeconds(earliestAcknowledged.settledMs),
+      ];
       examples.push(
         `${append.tag} in ${append.key}, sent at ${sent}, ` +
-          `before ${earliest.tag}, settled at ${settled}`,
+          `before ${earliestAcknowledged.tag}, settled at ${settled}`,
       );
     }
     const isDone = append.outcome.type === 'done';
-    if (isDone && append.settledMs < (earliest?.settledMs ?? Number.POSITIVE_INFINITY)) {
-      earliest = append;
+    if (
+      isDone &&
+      append.settledMs < (earliestAcknowledged?.settledMs ?? Number.POSITIVE_INFINITY)
+    ) {
+      earliestAcknowledged = append;
     }
   }
   return examples.toReversed();

@@ -38,19 +38,22 @@ export async function run(print: (line: string) => void, megabytes = defaultMega
       (workers) => (): TimedRun => countWithMapReduce(inputPath, { folder, app, workers }),
     ),
   );
-  const shell = () => timed('tr | sort | uniq -c (LC_ALL=C)', () => countWithShell(inputPath));
-  const plain = () => timed('one plain Node process', () => countWithPlainNode(inputPath));
-  const best = bestOf([...jobs, shell, plain]);
-  const cells = best.map(({ title, seconds }) => [title, formatNumber(seconds)]);
+  const shell = () => timeRun('tr | sort | uniq -c (LC_ALL=C)', () => countWithShell(inputPath));
+  const plain = () => timeRun('one plain Node process', () => countWithPlainNode(inputPath));
+  const bestRuns = bestOf([...jobs, shell, plain]);
+  const cells = bestRuns.map(({ title, seconds }) => [title, formatNumber(seconds)]);
   for (const line of tableLines(['contender', 'seconds'], cells)) print(`  ${line}`);
   const [
-    one,
+    oneWorkerSeconds,
     twoWorkersSeconds,
     naiveOneWorkerSeconds,
     naiveTwoWorkersSeconds,
     ...baselineSeconds
-  ] = best.map(({ seconds }) => seconds);
-  const speedUps = [one! / twoWorkersSeconds!, naiveOneWorkerSeconds! / naiveTwoWorkersSeconds!];
+  ] = bestRuns.map(({ seconds }) => seconds);
+  const speedUps = [
+    oneWorkerSeconds! / twoWorkersSeconds!,
+    naiveOneWorkerSeconds! / naiveTwoWorkersSeconds!,
+  ];
   const bestBaselineSeconds = Math.min(...baselineSeconds);
   const requiredSpeedUp = speedUpMin(megabytes);
   const target = `(target: ${requiredSpeedUp})`;
@@ -68,7 +71,7 @@ export async function run(print: (line: string) => void, megabytes = defaultMega
   return (
     speedUps.every((speedUp) => speedUp >= requiredSpeedUp) &&
     baselineRatios.every((ratio) => ratio > 1) &&
-    one! < bestBaselineSeconds
+    oneWorkerSeconds! < bestBaselineSeconds
   );
 }
 
@@ -93,7 +96,7 @@ interface TimedRun {
   readonly counts: string;
 }
 
-function timed(title: string, run: () => string): TimedRun {
+function timeRun(title: string, run: () => string): TimedRun {
   const startMs = performance.now();
   const counts = run();
   return { title, seconds: (performance.now() - startMs) / 1_000, counts };

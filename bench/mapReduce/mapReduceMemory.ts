@@ -37,13 +37,13 @@ export async function run(print: (line: string) => void, megabytesMax = Infinity
   const folder = makeBenchFolder();
   const path = join(folder, 'text.txt');
   const text = new GeneratedText(path);
-  const measured = new Map<string, JobMemory[]>(apps.map(([, title]) => [title, []]));
+  const resultsByApp = new Map<string, JobMemory[]>(apps.map(([, title]) => [title, []]));
   const sizes = inputSizesMb.filter((size) => size <= megabytesMax);
   for (const megabytes of sizes) {
     text.growTo(megabytes * 1e6);
     for (const [app, title] of apps) {
       const jobMemory = await measureJob(app, path, megabytes, folder);
-      measured.get(title)!.push(jobMemory);
+      resultsByApp.get(title)!.push(jobMemory);
       print(
         `  ${title}, ${formatNumber(megabytes)} MB: ` +
           `${formatNumber(jobMemory.worker)} MB per worker`,
@@ -52,15 +52,15 @@ export async function run(print: (line: string) => void, megabytesMax = Infinity
   }
   const rows = sizes.map((megabytes, index) => [
     formatNumber(megabytes),
-    ...[...measured.values()].flatMap((points) => {
-      const { worker, coordinatorMb: coordinator } = points[index]!;
-      return [formatNumber(worker), formatNumber(coordinator)];
+    ...[...resultsByApp.values()].flatMap((points) => {
+      const { worker, coordinatorMb } = points[index]!;
+      return [formatNumber(worker), formatNumber(coordinatorMb)];
     }),
   ]);
   const header = ['input', ...apps.flatMap(([, title]) => [title, 'run'])];
   print('  Peak memory of a worker and of `run`, MB');
   for (const line of tableLines(header, rows)) print(`  ${line}`);
-  const series: readonly MemorySeries[] = [...measured].map(([title, points]) => ({
+  const series: readonly MemorySeries[] = [...resultsByApp].map(([title, points]) => ({
     title,
     points,
   }));
@@ -88,10 +88,10 @@ async function measureJob(
   );
   const peaks = new PeakMemoryMonitor(child.pid!);
   const code = await child.ended;
-  const { own, children } = peaks.stop();
+  const { processBytes, childBytes } = peaks.stop();
   if (code !== 0) throw new Error(`the job exited with ${code}:\n${child.output()}`);
   rmSync(out, { recursive: true });
-  return { megabytes, worker: children / 1e6, coordinatorMb: own / 1e6 };
+  return { megabytes, worker: childBytes / 1e6, coordinatorMb: processBytes / 1e6 };
 }
 
 /** The kernel forgets a process's peak memory when it exits, so it must be sampled often. */
@@ -112,11 +112,11 @@ export class PeakMemoryMonitor {
   /**
    * Stops sampling. Returns the peak of the process and the highest peak of its children, in bytes.
    */
-  stop(): { readonly own: number; readonly children: number } {
+  stop(): { readonly processBytes: number; readonly childBytes: number } {
     clearInterval(this.#timer);
-    const own = this.#peakBytes.get(this.#pid) ?? 0;
+    const processBytes = this.#peakBytes.get(this.#pid) ?? 0;
     this.#peakBytes.delete(this.#pid);
-    return { own, children: Math.max(0, ...this.#peakBytes.values()) };
+    return { processBytes, childBytes: Math.max(0, ...this.#peakBytes.values()) };
   }
 
   #sample(): void {

@@ -117,12 +117,12 @@ function drawLabels(series: readonly MemorySeries[]): string[] {
   const ends = series
     .map(({ title, points }, seriesIndex) => ({
       title,
-      at: seriesIndex,
+      seriesIndex,
       worker: points.at(-1)!.worker,
     }))
     .sort((a, b) => b.worker - a.worker);
   let labelY = -Infinity;
-  return ends.map(({ title, at: seriesIndex, worker }) => {
+  return ends.map(({ title, seriesIndex, worker }) => {
     labelY = Math.max(yOf(worker) + 4, labelY + labelHeight);
     const label = `${title}: ${Math.round(worker)} MB`;
     return (
@@ -159,21 +159,22 @@ function styles(): string {
 }
 
 function coloursOf({
-  background: paper,
+  background,
   text,
   hint,
   rule,
-  histogram: ink,
+  histogram,
   kill,
-  recovered: whole,
+  recovered,
 }: PlotTheme): string {
-  const lines = [ink, whole, text].map(
+  const lines = [histogram, recovered, text].map(
     (colour, seriesIndex) =>
       `.s${seriesIndex} path{stroke:${colour}}.s${seriesIndex} ` +
       `circle,.name.s${seriesIndex}{fill:${colour}}`,
   );
   return (
-    `.paper{fill:${paper}}.title{fill:${text}}.hint,.label{fill:${hint}}.rule{stroke:${rule}}` +
+    `.paper{fill:${background}}.title{fill:${text}}.hint,.label{fill:${hint}}` +
+    `.rule{stroke:${rule}}` +
     `.input{stroke:${hint}}.bound{stroke:${kill}}.boundText{fill:${kill}}${lines.join('')}`
   );
 }

@@ -21,12 +21,12 @@ const settleTimeoutMs = 60_000;
  * returns the groups.
  */
 export function settledGroups(cluster: RaftchartCluster): Promise<readonly ShardGroupReport[]> {
-  const { clientPorts, groups: count } = cluster;
+  const { clientPorts, groups: groupCount } = cluster;
   return waitFor('slots and leaders to settle', settleTimeoutMs, async () => {
     const groups = await fetchGroups(clientPorts[0]!);
     const leaders = new Set(groups.map(({ leaderId }) => leaderId));
-    const areLeadersSpread = leaders.size === Math.min(count, clientPorts.length);
-    return groups.length === count && areLeadersSpread && groups.every(isSettled)
+    const areLeadersSpread = leaders.size === Math.min(groupCount, clientPorts.length);
+    return groups.length === groupCount && areLeadersSpread && groups.every(isSettled)
       ? groups
       : undefined;
   });

@@ -83,10 +83,14 @@ async function measureInstances(count: number) {
     const send = (index: number, type: string) =>
       cluster.execute({ machine: 'turnstile', key: `gate${index}`, event: { type } });
     const smallCount = Math.max(1, Math.floor(count / 100));
-    const first = await timed(smallCount, (index) => send(index, 'coin'));
-    const { msEach: smallEventMs } = await timed(smallCount, (index) => send(index, 'push'));
-    const rest = await timed(count - smallCount, (index) => send(smallCount + index, 'coin'));
-    const { msEach: fullEventMs } = await timed(smallCount, (index) =>
+    const first = await timeOperations(smallCount, (index) => send(index, 'coin'));
+    const { averageMs: smallEventMs } = await timeOperations(smallCount, (index) =>
+      send(index, 'push'),
+    );
+    const rest = await timeOperations(count - smallCount, (index) =>
+      send(smallCount + index, 'coin'),
+    );
+    const { averageMs: fullEventMs } = await timeOperations(smallCount, (index) =>
       send((index * 97) % count, 'push'),
     );
     await waitFor('all servers to have the same state', 30_000, () =>
@@ -112,7 +116,7 @@ async function measureInstances(count: number) {
 }
 
 /** Runs `operation` `count` times, concurrently, and returns the total and the average time. */
-async function timed(count: number, operation: (index: number) => Promise<unknown>) {
+async function timeOperations(count: number, operation: (index: number) => Promise<unknown>) {
   const startMs = performance.now();
   let next = 0;
   const worker = async () => {
@@ -120,7 +124,7 @@ async function timed(count: number, operation: (index: number) => Promise<unknow
   };
   await Promise.all(Array.from({ length: outstanding }, worker));
   const ms = performance.now() - startMs;
-  return { ms, msEach: ms / count };
+  return { ms, averageMs: ms / count };
 }
 
 /**

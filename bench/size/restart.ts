@@ -47,8 +47,11 @@ export async function run(
 }
 
 function rowOf(name: string, restart: RestartTimes): string[] {
-  const { listeningMs, leadingMs, appliedMs, longestPauseMs: longestMs, megabytes } = restart;
-  return [name, ...[listeningMs, leadingMs, appliedMs, longestMs, megabytes].map(formatNumber)];
+  const { listeningMs, leadingMs, appliedMs, longestPauseMs, megabytes } = restart;
+  return [
+    name,
+    ...[listeningMs, leadingMs, appliedMs, longestPauseMs, megabytes].map(formatNumber),
+  ];
 }
 
 async function restartWithoutSnapshot(entries: number): Promise<RestartTimes> {

@@ -57,9 +57,9 @@ export function loopDelaysWithin(
 ): LoopDelays {
   const inRange = reports
     .flatMap(({ samples }) => samples)
-    .filter(({ atMs, delayMs: lateMs }) => atMs >= fromMs && atMs - lateMs <= toMs);
-  const sorted = Float64Array.from(inRange, ({ delayMs: lateMs }) => lateMs).sort();
-  const onCpuDelays = inRange.map(({ delayMs: lateMs, cpuMs }) => Math.min(lateMs, cpuMs));
+    .filter(({ atMs, delayMs }) => atMs >= fromMs && atMs - delayMs <= toMs);
+  const sorted = Float64Array.from(inRange, ({ delayMs }) => delayMs).sort();
+  const onCpuDelays = inRange.map(({ delayMs, cpuMs }) => Math.min(delayMs, cpuMs));
   return {
     p99: percentile(sorted, 99),
     longest: sorted.at(-1) ?? 0,

@@ -34,7 +34,7 @@ export async function run(print: (line: string) => void, keys = defaultKeys): Pr
   await fill(servers, keys, print);
   const missedTargets: string[] = [];
   for (const fault of faults) {
-    const trial = await JoinTrial.begin(servers, fault, keys);
+    const trial = await JoinTrial.start(servers, fault, keys);
     try {
       missedTargets.push(...(await trial.join(print)));
       if (fault === 'none') missedTargets.push(...(await trial.snapshot(print)));
@@ -153,12 +153,12 @@ export class JoinTrial {
   readonly #keys: number;
 
   /** Starts the first two servers of `filled` on copies of their folders. */
-  static async begin(
-    filled: readonly MonitoredServer[],
+  static async start(
+    filledServers: readonly MonitoredServer[],
     fault: InstallFault,
     keys: number,
   ): Promise<JoinTrial> {
-    const servers = filled.map((server) => withCopiedFolder(server, fault));
+    const servers = filledServers.map((server) => withCopiedFolder(server, fault));
     const running = servers.slice(0, 2);
     for (const server of running) server.start();
     const leader = await findLeader(running);
@@ -284,15 +284,11 @@ export class JoinTrial {
     const { fromMs, toMs } = during;
     const missedTargets: string[] = [];
     const rows = servers.map((server) => {
-      const {
-        p99,
-        longest,
-        longestOnCpu: longestOwn,
-      } = loopDelaysWithin(server.reports(), fromMs, toMs);
+      const { p99, longest, longestOnCpu } = loopDelaysWithin(server.reports(), fromMs, toMs);
       if (longest >= pauseMsMax) {
         missedTargets.push(`the ${this.#roleOf(server)} paused for ${formatNumber(longest)} ms`);
       }
-      return [this.#roleOf(server), ...[p99, longest, longestOwn].map(formatNumber)];
+      return [this.#roleOf(server), ...[p99, longest, longestOnCpu].map(formatNumber)];
     });
     const header = ['event-loop delay, ms', 'p99', 'longest', 'longest on CPU'];
     for (const line of tableLines(header, rows)) print(`    ${line}`);

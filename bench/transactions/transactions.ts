@@ -73,7 +73,7 @@ export async function run(print: Print): Promise<boolean> {
 
 /** Alternates the two loads, adds a table row, and returns the ratio of their median rates. */
 async function compare(
-  comparison: Comparison,
+  comparison: WorkloadComparison,
   ports: { readonly raftchart: number; readonly etcd: number },
   rows: string[][],
 ): Promise<number> {
@@ -144,7 +144,7 @@ export class CrossGroupKeys {
 }
 
 /** A transactional workload, and the baseline that it is compared with. */
-export interface Comparison {
+export interface WorkloadComparison {
   readonly name: string;
   readonly baselineName: string;
   /** Regression threshold for the throughput relative to the baseline. */
@@ -157,7 +157,7 @@ const outstanding = 64;
 const connections = 8;
 
 /** Returns the comparisons in the order in which they are measured. */
-function comparisons(keys: CrossGroupKeys): readonly Comparison[] {
+function comparisons(keys: CrossGroupKeys): readonly WorkloadComparison[] {
   return [twoGroupWrites(keys), threeGroupReads(keys), singleGroupExec];
 }
 
@@ -166,7 +166,7 @@ const respLoadOf = (operation: RespOperation) => (port: number) =>
 const etcdLoadOf = (operation: GrpcOperation) => (ports: { readonly etcd: number }) =>
   openGrpcLoad(operation, ports.etcd, connections, outstanding);
 
-function twoGroupWrites(keys: CrossGroupKeys): Comparison {
+function twoGroupWrites(keys: CrossGroupKeys): WorkloadComparison {
   return {
     name: 'MSET over two groups',
     baselineName: 'etcd, a transaction of two puts',
@@ -189,7 +189,7 @@ function twoGroupWrites(keys: CrossGroupKeys): Comparison {
   };
 }
 
-function threeGroupReads(keys: CrossGroupKeys): Comparison {
+function threeGroupReads(keys: CrossGroupKeys): WorkloadComparison {
   return {
     name: 'MGET over three groups',
     baselineName: 'etcd, a range of three keys',
@@ -209,7 +209,7 @@ function threeGroupReads(keys: CrossGroupKeys): Comparison {
   };
 }
 
-const singleGroupExec: Comparison = {
+const singleGroupExec: WorkloadComparison = {
   name: 'EXEC within one group',
   baselineName: 'SET',
   ratioMin: 0.7,
@@ -224,7 +224,7 @@ const singleGroupExec: Comparison = {
     commands: 3,
     replyBytes: '*1\r\n'.length + okReplyBytes,
   }),
-  openBaseline: ({ raftchart: own }) => respLoadOf(respOperations.set)(own),
+  openBaseline: ({ raftchart }) => respLoadOf(respOperations.set)(raftchart),
 };
 
 /** Returns the key `distance` positions later, or a string above all keys if there is none. */

@@ -39,18 +39,18 @@ const inProcessActions = {
  */
 export async function runInProcess(...args: readonly string[]): Promise<CommandResult> {
   const raftchart = program('', inProcessActions as Partial<Actions> as Actions);
-  const { lines, refusal } = await captureOutput(() =>
+  const { lines, cliError } = await captureOutput(() =>
     raftchart.parseAsync(args, { from: 'user' }),
   );
   const stdout = lines.join('');
-  if (refusal === undefined) return { exitCode: 0, stdout, stderr: '' };
-  return { exitCode: refusal.exitCode, stdout, stderr: `raftchart: ${refusal.message}\n` };
+  if (cliError === undefined) return { exitCode: 0, stdout, stderr: '' };
+  return { exitCode: cliError.exitCode, stdout, stderr: `raftchart: ${cliError.message}\n` };
 }
 
 /** Returns the output of `run`, with the message of a `Refusal` as the last line. */
 export async function outputOf(run: () => Promise<void>): Promise<string> {
-  const { lines, refusal } = await captureOutput(run);
-  return `${lines.join('')}${refusal?.message ?? ''}`.trimEnd();
+  const { lines, cliError } = await captureOutput(run);
+  return `${lines.join('')}${cliError?.message ?? ''}`.trimEnd();
 }
 
 async function captureOutput(run: () => Promise<unknown>) {
@@ -62,10 +62,10 @@ async function captureOutput(run: () => Promise<unknown>) {
   });
   try {
     await run();
-    return { lines, refusal: undefined };
+    return { lines, cliError: undefined };
   } catch (error) {
     expect(error).toBeInstanceOf(Refusal);
-    return { lines, refusal: error as Refusal };
+    return { lines, cliError: error as Refusal };
   } finally {
     log.mockRestore();
     write.mockRestore();

@@ -61,7 +61,7 @@ export function leaderReport(results: readonly ReportResult[]): KvReport | undef
 
 /** Returns the error of the first server that failed. */
 export function firstError(results: readonly ReportResult[]): Refusal | undefined {
-  return results.find(({ error: refusal }) => refusal !== undefined)?.error;
+  return results.find(({ error }) => error !== undefined)?.error;
 }
 
 function parseReport(bytes: Uint8Array): KvReport | undefined {

@@ -182,20 +182,16 @@ class LocalCluster {
     this.#updateDisplay();
   }
 
-  #onServerDown({
-    planned: { id },
-    exitReason: reason,
-    stderrLines: complaints,
-  }: ServerProcess): void {
-    for (const line of complaints) this.#display.printLine(`${id}: ${line}`);
+  #onServerDown({ planned: { id }, exitReason, stderrLines }: ServerProcess): void {
+    for (const line of stderrLines) this.#display.printLine(`${id}: ${line}`);
     if (!this.#wasUp) {
-      this.#failure = new Refusal(`server ${id} did not start: ${reason}`);
+      this.#failure = new Refusal(`server ${id} did not start: ${exitReason}`);
       void this.stop();
-    } else if (this.#servers.every(({ isFinished: isOver }) => isOver)) {
-      this.#failure = new Refusal(`server ${id}, the last one, is down: ${reason}`);
+    } else if (this.#servers.every(({ isFinished }) => isFinished)) {
+      this.#failure = new Refusal(`server ${id}, the last one, is down: ${exitReason}`);
       void this.stop();
     } else {
-      this.#display.printLine(`${id} is down: ${reason}; the others continue`);
+      this.#display.printLine(`${id} is down: ${exitReason}; the others continue`);
     }
   }
 

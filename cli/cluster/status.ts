@@ -122,9 +122,9 @@ export function statusDocument(results: readonly ReportResult[]): object {
   return {
     leaderId: leader?.id ?? null,
     term: leader?.term ?? null,
-    servers: results.map(({ address, report, error: refusal }) => ({
+    servers: results.map(({ address, report, error }) => ({
       address: addressText(address),
-      error: refusal?.message ?? null,
+      error: error?.message ?? null,
       status: report ?? null,
     })),
   };

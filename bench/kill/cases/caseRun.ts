@@ -57,7 +57,7 @@ export async function runCase(
 }
 
 async function runRaftchartTrial(
-  { preload, startBackground: beside }: KillCase,
+  { preload, startBackground }: KillCase,
   options: TrialOptions,
   folder: string,
   print: Print,
@@ -65,14 +65,14 @@ async function runRaftchartTrial(
   const nodeArgs = preload === undefined ? [] : [`--import=${preload.href}`];
   const cluster = await RaftchartCluster.create(folder, nodeArgs);
   return withCluster(cluster, async () => {
-    const background = await beside?.({ cluster, client: redisClient, folder });
+    const background = await startBackground?.({ cluster, client: redisClient, folder });
     const startWorkers = (workers: Workers) => addAppenders(workers, cluster, options.seed);
     const result = await withBackgroundLoad(background, () =>
       runTrial(cluster, startWorkers, options, print),
     );
     const readings = await takeReadings(cluster, [...tagKeys, ...(background?.keys ?? [])]);
-    const verifyBackground = ({ source: by, values }: Reading) =>
-      background?.verify(values).map((line) => `${by}: ${line}`) ?? [];
+    const verifyBackground = ({ source, values }: Reading) =>
+      background?.verify(values).map((line) => `${source}: ${line}`) ?? [];
     const violations = [
       ...verifyReadings(result.history.sent, readings.map(tagsOnly)),
       ...readings.flatMap(verifyBackground),
@@ -94,12 +94,12 @@ async function withBackgroundLoad(
 }
 
 /** Drops the keys of the background load from a reading. */
-function tagsOnly({ source: by, values }: Reading): Reading {
-  return { source: by, values: new Map([...values].filter(([key]) => tagKeys.includes(key))) };
+function tagsOnly({ source, values }: Reading): Reading {
+  return { source, values: new Map([...values].filter(([key]) => tagKeys.includes(key))) };
 }
 
 async function runEtcdTrial(
-  { startBackground: beside }: KillCase,
+  { startBackground }: KillCase,
   etcdSetup: EtcdSetup,
   options: TrialOptions,
   folder: string,
@@ -112,7 +112,7 @@ async function runEtcdTrial(
   return withCluster(cluster, async () => {
     const context: BackgroundContext = { cluster, client: etcdClient, folder };
     const background =
-      etcdSetup.unsupportedReason === undefined ? await beside?.(context) : undefined;
+      etcdSetup.unsupportedReason === undefined ? await startBackground?.(context) : undefined;
     const startWorkers = (workers: Workers) => addEtcdAppenders(workers, cluster, options.seed);
     return withBackgroundLoad(background, () => runTrial(cluster, startWorkers, options, print));
   });

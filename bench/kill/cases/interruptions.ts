@@ -29,8 +29,8 @@ export function interruptionsOf({
 }: Pick<TrialResult, 'gaps'> & {
   readonly history: { readonly acknowledgedMs: readonly number[] };
 }) {
-  const gapsAfterKills = gaps.flatMap(({ round: { beganMs, recoveredMs: wholeMs, endedMs } }) =>
-    gapsWithin(acknowledgedMs, beganMs, endedMs).filter(({ fromMs }) => fromMs < wholeMs),
+  const gapsAfterKills = gaps.flatMap(({ round: { beganMs, recoveredMs, endedMs } }) =>
+    gapsWithin(acknowledgedMs, beganMs, endedMs).filter(({ fromMs }) => fromMs < recoveredMs),
   );
   const firstMs = acknowledgedMs[0] ?? 0;
   const allGaps = gapsWithin(acknowledgedMs, firstMs, gaps.at(-1)?.round.endedMs ?? firstMs);

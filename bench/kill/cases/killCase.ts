@@ -10,7 +10,7 @@ export interface KillCase {
   /** A module that Node preloads in each raftchart server. */
   readonly preload?: URL;
   /** Starts the background load. */
-  readonly startBackground?: (site: BackgroundContext) => Promise<BackgroundLoad>;
+  readonly startBackground?: (context: BackgroundContext) => Promise<BackgroundLoad>;
   /** Returns how to run etcd under the same condition, as far as possible. */
   readonly etcd: () => EtcdSetup;
 }

@@ -33,22 +33,14 @@ const noiseFactor = 3;
 
 /** Formats a completed change. */
 export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]): string {
-  const {
-    command,
-    memberCount: size,
-    removedLeader,
-    beganMs,
-    endedMs,
-    errors: refusals,
-    stallMs,
-  } = round;
+  const { command, memberCount, removedLeader, beganMs, endedMs, errors, stallMs } = round;
   return [
     `${command}${removedLeader ? ' (leader)' : ''}`.padEnd(46),
-    `${size} members`,
+    `${memberCount} members`,
     `${((endedMs - beganMs) / 1_000).toFixed(2).padStart(5)} s`,
     `gap ${gapOf(round, acknowledgedMs).toFixed(0).padStart(5)} ms`,
     `stall ${stallMs.toFixed(0).padStart(3)} ms`,
-    ...(refusals.length === 0 ? [] : [`retried ${refusals.length} times`]),
+    ...(errors.length === 0 ? [] : [`retried ${errors.length} times`]),
   ].join('  ');
 }
 
@@ -60,7 +52,7 @@ export function membersSummary(
   const rows = [false, true].flatMap((withKills) =>
     [true, false].map((removedLeader) => {
       const matching = rounds.filter(
-        (r) => r.withKills === withKills && r.removedLeader === removedLeader,
+        (round) => round.withKills === withKills && round.removedLeader === removedLeader,
       );
       const longest = Math.max(0, ...matching.map((round) => gapOf(round, acknowledgedMs)));
       const label = `${removedLeader ? 'the leader' : 'a follower or no server'} was removed`;
