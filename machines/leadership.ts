@@ -1,6 +1,7 @@
 /** The leader's volatile state for one term, including the progress of each follower. */
-import { createPatcher } from './patch.js';
+
 import type { ServerId } from './entry.js';
+import { createPatcher } from './patch.js';
 import type { Progress } from './progress.js';
 
 /** A batch of reads that waits for a quorum to confirm leadership (thesis §6.4). */

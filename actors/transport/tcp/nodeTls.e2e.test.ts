@@ -227,7 +227,8 @@ describe('plain text', () => {
 
   it('is allowed for remote addresses with plainTextBeyondLoopback', async () => {
     const pair = await pairOf({ plainTextBeyondLoopback: true });
-    const servers = { ...pair.options('a').servers, c: remoteAddress };
+    // 0.0.0.0 does not count as loopback, and a connection to it stays on this machine.
+    const servers = { ...pair.options('a').servers, b: `0.0.0.0:${pair.ports.b}` };
     await opened(pair.a, { ...pair.options('a'), servers });
   });
 });

@@ -107,19 +107,32 @@ function skipRecord(context: JobContext, { task, from, to, reason }: Skipped): J
     return { ...context, skipped: [...skipped, { task, from, to, reason }] };
   }
   const location = formatLocation({ ...splitOf(context.plan!, task), from, to });
-  const failure = `${skippedMax} records are already skipped, and ${location} would be one more`;
+  const failure = `${skippedMax} records are left out already, and ${location} would be one more`;
   return { ...context, failure: `${failure}: ${reason}` };
 }
 
 function failureText(context: JobContext, task: number, failure: Failure): string {
   const { plan, maps, reduces } = context;
   const { reason, record } = failure;
-  const times = `failed ${plan!.attemptsMax} times; the last time`;
-  if (reduces.length > 0) return `publishing the outputs ${times}: ${reason}`;
+  const times = `came to nothing ${plan!.attemptsMax} times; the last time`;
+  if (reduces.length > 0) return `to put the outputs into their places ${times}: ${reason}`;
   if (maps.length > 0) return `reduce task ${task} ${times}: ${reason}`;
   const split = splitOf(plan!, task);
   if (record !== undefined) {
     return `map task ${task} ${times} at ${formatLocation({ ...split, ...record })}: ${reason}`;
   }
   return `map task ${task} (${formatLocation(split)}) ${times}: ${reason}`;
+}
+
+/**
+ * Returns the message for a job's `context.failure`. The stored text is part of the state digest
+ * that existing logs contain, so its wording cannot change: replaying such a log would stop the
+ * server with `RAFT_DIVERGED`.
+ */
+export function failureMessage(stored: string): string {
+  const skipLimit = /^(\d+ records are) left out already/u;
+  if (skipLimit.test(stored)) return stored.replace(skipLimit, '$1 already skipped');
+  return stored
+    .replace(/^to put the outputs into their places/u, 'publishing the outputs')
+    .replace(/came to nothing(?= \d+ times; the last time)/u, 'failed');
 }

@@ -2,6 +2,7 @@
 
 import type { JobSnapshot } from './job.js';
 import type { JobContext, JobStage } from './jobContext.js';
+import { failureMessage } from './jobFailures.js';
 import { fileOf, type InputFile, locateRange, splitOf } from './jobPlan.js';
 import { skippedToken } from './jobTasks.js';
 
@@ -59,7 +60,7 @@ export function jobProgress(
     }, 0),
     inputBytes: plan?.files.reduce((sum, file) => sum + sizeOf(file), 0) ?? 0,
     elapsedMs: submittedMs === 0 ? 0 : Math.max(0, (endedMs || nowMs) - submittedMs),
-    failure: context.failure,
+    failure: context.failure && failureMessage(context.failure),
   };
 }
 
