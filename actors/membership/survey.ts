@@ -12,9 +12,9 @@ import { restoreSnapshot } from '../snapshots/snapshotRestoring.js';
 import type { Disk, Done } from '../store/disk.js';
 import { type Identity, type Recovered, StoreDamaged } from '../store/logStore.js';
 import { folderRemedy } from '../store/remedy.js';
-import { readFolder, recoveredFrom, type WalFolder } from '../store/wal/walFolder.js';
-import { snapshotName } from '../store/wal/walSnapshotName.js';
-import { WalSnapshots } from '../store/wal/walSnapshots.js';
+import { readWalFolder, recoveredFrom, type WalFolder } from '../store/wal/walFolder.js';
+import { snapshotFileName } from '../store/wal/walSnapshotName.js';
+import { SnapshotFiles } from '../store/wal/walSnapshots.js';
 
 export interface Survey {
   readonly identity: Identity;
@@ -28,8 +28,6 @@ export interface Survey {
   /** The cluster's bootstrap fingerprint. */
   readonly founding: string;
 }
-
-const group = 0;
 
 /** A state machine that discards a snapshot's state, to verify the file without loading it. */
 const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'> = {
@@ -45,7 +43,7 @@ export function surveyFolder(disk: Disk, done: Done<Survey | undefined>): void {
   disk.prepare((lockError, release) => {
     if (lockError !== undefined) return done(lockError, undefined);
     const finish: Done<Survey | undefined> = (error, survey) => release(() => done(error, survey));
-    readFolder(disk, group, (error, folder) => {
+    readWalFolder(disk, (error, folder) => {
       if (error !== undefined || folder === undefined) return finish(error, undefined);
       readNewestSnapshot(disk, folder, (readError, snapshot) => {
         if (readError !== undefined) return finish(readError, undefined);
@@ -62,7 +60,7 @@ function readNewestSnapshot(
   done: Done<Snapshot>,
 ): void {
   if (newest === undefined) return done(undefined, noSnapshot);
-  const storedSnapshots = new WalSnapshots(disk, group, snapshots);
+  const storedSnapshots = new SnapshotFiles(disk, snapshots);
   const options = {
     store: { openSnapshot: storedSnapshots.open.bind(storedSnapshots) },
     stateMachine: discardingStateMachine,
@@ -74,7 +72,7 @@ function readNewestSnapshot(
     storedSnapshots.close(() => {
       if (restored !== undefined) return done(undefined, restored.head);
       const isDamaged = error instanceof SnapshotDamaged;
-      const file = `${disk.place}/${snapshotName(group, newest)}`;
+      const file = `${disk.place}/${snapshotFileName(newest)}`;
       done(
         isDamaged ? new StoreDamaged(file, error.offset, error.what, folderRemedy) : error,
         noSnapshot,

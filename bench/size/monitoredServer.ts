@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { snapshotBase } from '../../actors/store/wal/walSnapshotName.js';
+import { parseSnapshotFileName } from '../../actors/store/wal/walSnapshotName.js';
 import { ClusterPoller } from '../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../cli/freePorts.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
@@ -96,7 +96,7 @@ export class MonitoredServer {
   /** Returns the size of the largest snapshot file in the folder, or 0. */
   snapshotBytes(): number {
     const { folder } = this.options;
-    const names = readdirSync(folder).filter((name) => snapshotBase(0, name) !== undefined);
+    const names = readdirSync(folder).filter((name) => parseSnapshotFileName(name) !== undefined);
     return Math.max(0, ...names.map((name) => statSync(join(folder, name)).size));
   }
 

@@ -214,8 +214,3 @@ function openAndWrite(
     });
   });
 }
-
-// For callers that still pass the group number first.
-export function readFolder(disk: Disk, group: number, done: Done<WalFolder | undefined>): void {
-  readWalFolder(disk, done, group);
-}

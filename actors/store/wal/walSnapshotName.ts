@@ -35,7 +35,3 @@ export function isSnapshotPart(name: string): boolean {
 export function isNewerSnapshot(a: LogBase, b: LogBase): boolean {
   return a.index === b.index ? a.term > b.term : a.index > b.index;
 }
-
-// For callers that still pass the group number first.
-export const snapshotName = (group: number, base: LogBase) => snapshotFileName(base, group);
-export const snapshotBase = (group: number, name: string) => parseSnapshotFileName(name, group);

@@ -234,10 +234,3 @@ class WalSnapshotWriter implements SnapshotWriter {
     return new Error(`${this.#name}: ${reason}`);
   }
 }
-
-// For callers that still pass the group number first.
-export class WalSnapshots extends SnapshotFiles {
-  constructor(disk: Disk, group: number, committed: readonly LogBase[]) {
-    super(disk, committed, group);
-  }
-}

@@ -7,7 +7,7 @@ import { fromReducer } from '../../../actors/applying/fromReducer.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import type { ServerActor } from '../../../actors/serverActor.js';
 import { entryRecordBytes, writeVoteRecord } from '../../../actors/store/wal/walRecords.js';
-import { snapshotBase } from '../../../actors/store/wal/walSnapshotName.js';
+import { parseSnapshotFileName } from '../../../actors/store/wal/walSnapshotName.js';
 import { ByteWriter } from '../../../actors/wire/bytes.js';
 import { proposal, type ServerId } from '../../../machines/entry.js';
 import type { server as serverMachine } from '../../../machines/server.js';
@@ -226,7 +226,7 @@ export class LabCluster extends LabTime {
   snapshotBytes(server: number): number {
     let sum = 0;
     for (const [commandId, { length }] of this.#hosts[server]!.disk.image()) {
-      if (snapshotBase(0, commandId) !== undefined) sum += length;
+      if (parseSnapshotFileName(commandId) !== undefined) sum += length;
     }
     return sum;
   }
