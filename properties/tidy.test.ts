@@ -254,7 +254,7 @@ describe('time, randomness and I/O', () => {
     'actors/time/clock.ts',
     'actors/time/cpuLoad.ts',
     'actors/random.ts',
-    'services/replicated/validation/platformTraps.ts',
+    'services/replicated/sandbox/platformTraps.ts',
   ]);
 
   it('do not exist in machines and sim', () => {
@@ -340,7 +340,7 @@ describe('tests must pass on a busy machine, so they', () => {
       'actors/transport/tcp/nodeTcpClient.e2e.test.ts', // checks a minimum backoff
       'examples/fastify.e2e.test.ts', // retries after a cache entry expires
       // checks that machines cannot read the clock
-      'services/replicated/validation/platformTraps.test.ts',
+      'services/replicated/sandbox/platformTraps.test.ts',
     );
     expect(matchingLines(except(isExempt), /\bperformance\.now\(/u, 'code')).toEqual([]);
   });

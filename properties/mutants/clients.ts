@@ -81,7 +81,7 @@ export const clientMutants: readonly Mutant[] = [
         replace: 'return isUncertain;',
       },
     ],
-    unitTest: 'machines/rules/calling.test.ts',
+    unitTest: 'machines/rules/requests.test.ts',
   },
   {
     id: 'client-acknowledges',
@@ -94,7 +94,7 @@ export const clientMutants: readonly Mutant[] = [
         replace: 'nextSequence;',
       },
     ],
-    unitTest: 'machines/rules/calling.test.ts',
+    unitTest: 'machines/rules/requests.test.ts',
   },
   {
     id: 'client-new-sequence',
@@ -102,7 +102,7 @@ export const clientMutants: readonly Mutant[] = [
     breaks: ['Once Per Request', 'Linearizability'],
     text: [
       {
-        file: 'machines/rules/calling.ts',
+        file: 'machines/rules/requests.ts',
         find: 'const kept = { ...left, inFlight };',
         replace: `let { nextSequence } = left;
           for (const request of due)
@@ -110,7 +110,7 @@ export const clientMutants: readonly Mutant[] = [
           const kept = { ...left, inFlight, nextSequence };`,
       },
     ],
-    unitTest: 'machines/rules/calling.test.ts',
+    unitTest: 'machines/rules/requests.test.ts',
   },
   {
     id: 'client-late',
@@ -123,7 +123,7 @@ export const clientMutants: readonly Mutant[] = [
         replace: "request.state === 'sent' && attempt > 0",
       },
     ],
-    unitTest: 'machines/rules/calling.test.ts',
+    unitTest: 'machines/rules/requests.test.ts',
   },
   {
     id: 'session-table',

@@ -172,7 +172,7 @@ export const readMutants: readonly Mutant[] = [
     breaks: ['Confirmed Reads'],
     text: [
       {
-        file: 'machines/rules/heartbeatTimer.ts',
+        file: 'machines/rules/leading.ts',
         find: 'changedLeadership(leadership, { isNoticeDue: true })',
         replace: 'changedLeadership(leadership, { isNoticeDue: true, hasToldTimeoutNow: false })',
       },

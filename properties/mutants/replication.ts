@@ -184,10 +184,10 @@ export const replicationMutants: readonly Mutant[] = [
     id: 'B32',
     bug: 'The budget of uncommitted bytes is never released.',
     breaks: ['Progress'],
-    unitTest: 'actors/serverActorOffice.test.ts',
+    unitTest: 'actors/serverActorLeadership.test.ts',
     text: [
       {
-        file: 'actors/admission.ts',
+        file: 'actors/serverActor.ts',
         find: 'this.#uncommittedBytes = Math.max(0, this.#uncommittedBytes - bytes);',
         replace: '',
       },

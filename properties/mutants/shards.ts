@@ -10,7 +10,7 @@ const moverFile = 'services/shards/shardMover.ts';
 const shardedFile = 'services/shards/sharded.ts';
 
 /** An exhaustive test of all event orders, for bugs that random runs hit too rarely. */
-const exhaustiveTest = 'properties/shards/everyOrder.all.test.ts';
+const exhaustiveTest = 'properties/shards/interleavings.all.test.ts';
 
 const oneOwner = 'One Owner';
 const movesFinish = 'Nobody Holds for Ever';

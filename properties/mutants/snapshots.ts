@@ -57,7 +57,7 @@ export const snapshotMutants: readonly Mutant[] = [
     pinned: mutantSchedules.B56!,
     text: [
       {
-        file: 'actors/snapshots/snapshotTaking.ts',
+        file: 'actors/snapshots/snapshotTaker.ts',
         find: 'if (piece.done === true) {',
         replace: 'if (piece.done === true) { taken({ base, configuration }, bytes);',
       },
@@ -127,12 +127,12 @@ export const snapshotMutants: readonly Mutant[] = [
     breaks: ['Progress'],
     text: [
       {
-        file: 'actors/snapshots/snapshotSending.ts',
+        file: 'actors/snapshots/snapshotTransfer.ts',
         find: 'offset + bytes.length >= reader.length;',
         replace: 'offset + 2 * bytes.length >= reader.length;',
       },
     ],
-    unitTest: 'actors/snapshots/snapshotSending.test.ts',
+    unitTest: 'actors/snapshots/snapshotTransferSender.test.ts',
   },
   {
     id: 'chunk-unchecked',
@@ -140,12 +140,12 @@ export const snapshotMutants: readonly Mutant[] = [
     breaks: [],
     text: [
       {
-        file: 'actors/snapshots/snapshotReceiving.ts',
+        file: 'actors/snapshots/snapshotTransfer.ts',
         find: 'if (isLast) receiving.decoder.finish();',
         replace: '',
       },
     ],
-    unitTest: 'actors/snapshots/snapshotReceiving.test.ts',
+    unitTest: 'actors/snapshots/snapshotTransferReceiver.test.ts',
   },
   {
     id: 'chunk-unstored',
@@ -153,7 +153,7 @@ export const snapshotMutants: readonly Mutant[] = [
     breaks: ['Recovery', 'Leader Completeness'],
     text: [
       {
-        file: 'actors/snapshots/snapshotReceiving.ts',
+        file: 'actors/snapshots/snapshotTransfer.ts',
         find: 'if (isLast) this.#complete(receiving);',
         replace: `if (isLast) {
           this.#options.snapshotStored(receiving.snapshot);
@@ -161,7 +161,7 @@ export const snapshotMutants: readonly Mutant[] = [
         }`,
       },
     ],
-    unitTest: 'actors/snapshots/snapshotReceiving.test.ts',
+    unitTest: 'actors/snapshots/snapshotTransferReceiver.test.ts',
   },
 ];
 

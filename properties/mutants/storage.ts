@@ -137,12 +137,12 @@ export const storageMutants: readonly Mutant[] = [
     breaks: [],
     text: [
       {
-        file: 'actors/durability/committedLog.ts',
+        file: 'actors/durability/diskWrites.ts',
         find: 'if (isKept && first > commitIndex) return;',
         replace: 'if (isKept || first > 0) return;',
       },
     ],
-    unitTest: 'actors/durability/committedLog.test.ts',
+    unitTest: 'actors/durability/diskWrites.test.ts',
   },
   {
     id: 'two-foundings',
@@ -155,7 +155,7 @@ export const storageMutants: readonly Mutant[] = [
         replace: 'if (hello.clusterId === clusterId) return undefined;',
       },
     ],
-    unitTest: 'actors/foundings.test.ts',
+    unitTest: 'actors/twoClusters.test.ts',
   },
   {
     id: 'store-connect',
@@ -164,7 +164,7 @@ export const storageMutants: readonly Mutant[] = [
     pinned: mutantSchedules['store-connect']!,
     text: [
       {
-        file: 'actors/store/wal/walConnection.ts',
+        file: 'actors/store/wal/walReplay.ts',
         find: 'if (term !== snapshot.term)',
         replace: 'if (term === undefined)',
       },

@@ -45,15 +45,15 @@ const readsWhileLocked: GroupsSchedule = {
   ],
 };
 
-const tableFile = 'services/transactions/transactionTable.ts';
+const tableFile = 'services/transactions/participant.ts';
 const chartFile = 'services/transactions/transaction.ts';
-const recoveryFile = 'services/transactions/transactionSuccessor.ts';
+const recoveryFile = 'services/transactions/recoveryCoordinator.ts';
 const participantFile = 'services/transactions/shardTransactions.ts';
 const batchingFile = 'services/transactions/jointTransactions.ts';
 const shardedFile = 'services/shards/sharded.ts';
 
 /** An exhaustive test of all event orders, for bugs that random search rarely hits. */
-const unitTest = 'services/transactions/everyOrder.test.ts';
+const unitTest = 'services/transactions/interleavings.test.ts';
 
 function mutant(
   id: string,

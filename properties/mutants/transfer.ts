@@ -18,7 +18,7 @@ export const transferMutants: readonly Mutant[] = [
         replace: "ClientRequest: { actions: 'clientRequest' }",
       },
       {
-        file: 'actors/admission.ts',
+        file: 'actors/serverActor.ts',
         find: '.transfer !== undefined) {',
         replace: '.transfer === 0) {',
       },
