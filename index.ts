@@ -37,6 +37,7 @@ export type { Stream } from './actors/observing/stream.js';
 export { RaftError, type RaftErrorCode } from './actors/raftError.js';
 export type { Random } from './actors/random.js';
 export {
+  bootstrapServer,
   type ChangeOptions,
   type Connection,
   createServer,
@@ -115,6 +116,7 @@ export { moveShards, type ShardConnection, shardsAt } from './services/shards/mo
 export type { ShardsEvent } from './services/shards/nextConfiguration.js';
 export type { ShardNeighbours } from './services/shards/planExchange.js';
 export { type PlanShardsOptions, planShards } from './services/shards/planning/planShards.js';
+export type { ShardHolder } from './services/shards/shardable.js';
 export {
   type Shardable,
   ShardElsewhere,
@@ -131,7 +133,6 @@ export {
 export type { ShardOrder, ShardVerdict } from './services/shards/shardOrder.js';
 export type { ShardRange, Shards } from './services/shards/shardRanges.js';
 export type { OpenMove, ShardStatus } from './services/shards/shardStatus.js';
-export type { ShardHolder } from './services/shards/shardTable.js';
 export {
   ShardedClient,
   type ShardedClientOptions,

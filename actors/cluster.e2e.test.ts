@@ -1,6 +1,6 @@
 /** Tests an in-process cluster through its public API, in real time. */
 import { describe, expect, it } from 'vitest';
-import { patienceMs } from '../properties/support/eventually.js';
+import { hangTimeoutMs } from '../properties/support/eventually.js';
 import { fromReducer } from './applying/fromReducer.js';
 import { type Cluster, createCluster } from './cluster.js';
 import type { RaftEvent } from './server.js';
@@ -21,7 +21,7 @@ const upwardCounter = fromReducer({
 });
 
 /** Longer than the default timeout of five seconds, for busy machines. */
-const longTimeout = { timeoutMs: patienceMs };
+const longTimeout = { timeoutMs: hangTimeoutMs };
 
 type Counter = Cluster<number, number, void, number>;
 

@@ -5,9 +5,9 @@
 import type { ServerId } from '../machines/entry.js';
 import type { Settings } from '../machines/settings.js';
 import { type Codec, jsonCodec, type MakeStateMachine } from './applying/stateMachine.js';
-import { type CallOptions, PromisingClient, type WatchOptions } from './client/promisingClient.js';
+import { AsyncClient, type CallOptions, type WatchOptions } from './client/promisingClient.js';
 import type { RequestPort } from './client/sessionClient.js';
-import { changeMembers, furthestLog } from './membership/changeMembers.js';
+import { mostAdvancedLog, requestMembersChange } from './membership/changeMembers.js';
 import type { Inspect } from './observing/inspectFeed.js';
 import { type Stream, toStream } from './observing/stream.js';
 import { Subject } from './observing/subject.js';
@@ -17,7 +17,7 @@ import {
   type ChangeOptions,
   type Connection,
   createServer,
-  insideOf,
+  internalsOf,
   joinServer,
   type RaftEvent,
   type ReadOptions,
@@ -132,16 +132,16 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   readonly #events = new Subject<RaftEvent>();
   readonly #clock: Clock;
   readonly #port: RequestPort = {
-    request: (request, done) => insideOf(this.#pickServer()).port.request(request, done),
+    request: (request, done) => internalsOf(this.#pickServer()).port.request(request, done),
   };
   /** The cluster's own client, so that a request can be retried through another server. */
-  readonly #client: PromisingClient<C, R, Q, A>;
+  readonly #client: AsyncClient<C, R, Q, A>;
 
   constructor(make: ServerFactory<C, R, Q, A>, clock: Clock, codec: Codec) {
     this.#createServer = make;
     this.events$ = toStream(this.#events);
     this.#clock = clock;
-    this.#client = new PromisingClient({ port: this.#port, clock, codec });
+    this.#client = new AsyncClient({ port: this.#port, clock, codec });
   }
 
   /** Creates a server, and keeps it in `servers` until it is removed. */
@@ -163,10 +163,10 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     const addresses = Object.fromEntries(add.map((id) => [id, id]));
     for (const id of newIds) await (await this.addServer(id)).start();
     try {
-      const actors = () => this.#runningServers().map((server) => insideOf(server).actor);
-      const [log, port, clock] = [furthestLog(actors), this.#port, this.#clock];
+      const actors = () => this.#runningServers().map((server) => internalsOf(server).actor);
+      const [log, port, clock] = [mostAdvancedLog(actors), this.#port, this.#clock];
       const dependencies = { log, events$: this.#events, port, clock, timeoutMs: 5_000 };
-      await changeMembers(dependencies, { add: addresses, remove }, options);
+      await requestMembersChange(dependencies, { add: addresses, remove }, options);
     } catch (error) {
       if (error instanceof RaftError && error.outcome === 'notDone')
         await this.#stopServers(newIds);
@@ -183,9 +183,9 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   }
 
   leader(): Server<C, R, Q, A> | undefined {
-    const termOf = (server: Server<C, R, Q, A>) => insideOf(server).actor.term;
+    const termOf = (server: Server<C, R, Q, A>) => internalsOf(server).actor.term;
     return [...this.servers.values()]
-      .filter((server) => insideOf(server).actor.isLeader)
+      .filter((server) => internalsOf(server).actor.isLeader)
       .toSorted((a, b) => termOf(b) - termOf(a))[0];
   }
 
@@ -224,7 +224,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
 
   #runningServers(): readonly Server<C, R, Q, A>[] {
     return [...this.servers.values()].filter((server) => {
-      const { actor } = insideOf(server);
+      const { actor } = internalsOf(server);
       return actor.snapshot !== undefined && !actor.isStopped;
     });
   }

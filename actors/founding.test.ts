@@ -6,11 +6,11 @@ import { ManualClock } from '../properties/support/manualClock.js';
 import {
   bootstrapFingerprint,
   bootstrapServer,
+  bootstrapStore,
   firstEntry,
-  found,
   foundServer,
   joinServer,
-  randomName,
+  randomStoreId,
   recoveredConfiguration,
   recoveredFingerprint,
 } from './founding.js';
@@ -36,7 +36,7 @@ function bootstrappedStore(serverId: string, addresses: Record<string, string> =
   openStore(store);
   const results: (Error | undefined)[] = [];
   const spec = { clusterId: 'proof', serverId, servers: addresses };
-  found(store, spec, systemRandom(), (error) => results.push(error));
+  bootstrapStore(store, spec, systemRandom(), (error) => results.push(error));
   clock.settle();
   return { store, endings: results, founding: spec };
 }
@@ -87,7 +87,7 @@ describe('bootstrap', () => {
     const { store, founding: spec } = bootstrappedStore('a');
     const { storeId } = openStore(store).identity!;
     const errors: (Error | undefined)[] = [];
-    found(store, spec, systemRandom(), (error) => errors.push(error));
+    bootstrapStore(store, spec, systemRandom(), (error) => errors.push(error));
     expect(errors[0]?.message).toContain('founded already');
     expect(openStore(store).identity!.storeId).toBe(storeId);
   });
@@ -137,8 +137,8 @@ describe('a store’s bootstrap fingerprint', () => {
 describe('a random store id', () => {
   it('is 96 random bits in hexadecimal', () => {
     const always = (number: number) => ({ integer: () => number });
-    expect(randomName(always(0))).toBe('0'.repeat(24));
-    expect(randomName(always(2 ** 24 - 1))).toBe('f'.repeat(24));
+    expect(randomStoreId(always(0))).toBe('0'.repeat(24));
+    expect(randomStoreId(always(2 ** 24 - 1))).toBe('f'.repeat(24));
   });
 });
 

@@ -43,7 +43,8 @@ export function bootstrapServer(options: FoundOptions): Promise<void> {
   return initializeStore(options, {
     matchesExisting: ({ identity, currentTerm }) =>
       currentTerm > 0 && (identity!.founding ?? fingerprint) === fingerprint,
-    write: (done) => found(store, { clusterId: cluster, serverId: id, servers }, random, done),
+    write: (done) =>
+      bootstrapStore(store, { clusterId: cluster, serverId: id, servers }, random, done),
   });
 }
 
@@ -60,7 +61,7 @@ export function joinServer(options: JoinOptions): Promise<void> {
   return initializeStore(options, {
     matchesExisting: ({ identity }) => identity!.founding === undefined,
     write: (done) => {
-      const identity = { clusterId: cluster, serverId: id, storeId: randomName(random) };
+      const identity = { clusterId: cluster, serverId: id, storeId: randomStoreId(random) };
       store.found(identity, 0, [], done);
     },
   });
@@ -111,7 +112,7 @@ const bootstrapTerm = 1;
 const fingerprintLengthMax = 500;
 
 /** Writes a server's identity and the first entry to an open, empty store. */
-export function found(
+export function bootstrapStore(
   store: LogStore,
   spec: BootstrapSpec,
   random: Random,
@@ -119,7 +120,7 @@ export function found(
 ): void {
   const { clusterId, serverId, servers } = spec;
   const fingerprint = bootstrapFingerprint(Object.keys(servers));
-  const identity = { clusterId, serverId, storeId: randomName(random), founding: fingerprint };
+  const identity = { clusterId, serverId, storeId: randomStoreId(random), founding: fingerprint };
   store.found(identity, bootstrapTerm, [firstEntry(servers)], done);
 }
 
@@ -166,7 +167,7 @@ export function recoveredConfiguration({ entries }: Recovered, snapshot: Snapsho
 }
 
 /** Returns 96 random bits as 24 hexadecimal digits. */
-export function randomName(random: Random): string {
+export function randomStoreId(random: Random): string {
   const words = Array.from({ length: 4 }, () => random.integer(2 ** 24, 'storeId'));
   return words.map((part) => part.toString(16).padStart(6, '0')).join('');
 }

@@ -53,7 +53,7 @@ export class Mailbox {
 
   post(event: ServerEvent): void {
     if (this.#isClosed) return;
-    this.#options.time.timers.look(event.atMs);
+    this.#options.time.timers.checkOverdue(event.atMs);
     this.#events.push(event);
     this.drain();
   }
@@ -70,7 +70,7 @@ export class Mailbox {
     const { clock, timers } = this.#options.time;
     const flush = (): void => {
       // Let overdue heartbeats go out first: a large append would delay them further.
-      if (timers.look(clock.monotonicMs())) return clock.defer(flush);
+      if (timers.checkOverdue(clock.monotonicMs())) return clock.defer(flush);
       this.#isFlushDeferred = false;
       if (!this.#isClosed) this.drain();
     };
@@ -80,7 +80,8 @@ export class Mailbox {
   /** Flushes proposals immediately, unless overdue heartbeats must be sent first. */
   flushNow(): void {
     const { clock, timers } = this.#options.time;
-    if (this.#pendingProposals.length > 0 && !timers.look(clock.monotonicMs())) this.drain();
+    if (this.#pendingProposals.length > 0 && !timers.checkOverdue(clock.monotonicMs()))
+      this.drain();
   }
 
   /** Processes all queued events, including those that are posted meanwhile. */
@@ -108,7 +109,7 @@ export class Mailbox {
       const proposals = this.#pendingProposals;
       this.#pendingProposals = [];
       const atMs = time.clock.monotonicMs();
-      time.clusterTime.leads();
+      time.clusterTime.onLeadershipGained();
       this.#step({ type: 'ClientRequest', proposals, wallMs: time.clock.wallMs(), atMs });
     }
     const isLeading = !this.#isClosed && this.snapshot!.context.leadership !== undefined;

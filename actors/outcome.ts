@@ -16,7 +16,7 @@ export type EntryOutcome =
   /** May have taken effect, or may still do so. */
   | { readonly type: 'unknown'; readonly reason: string };
 
-export type Settle = (outcome: EntryOutcome) => void;
+export type SettleCallback = (outcome: EntryOutcome) => void;
 
 export const notDone = (reason: string): EntryOutcome => ({ type: 'notDone', reason });
 export const unknown = (reason: string): EntryOutcome => ({ type: 'unknown', reason });

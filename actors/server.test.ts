@@ -187,7 +187,7 @@ describe('a proposal', () => {
     expect(() => server.propose(1)).toThrow(expect.objectContaining(error));
     expect(await wait(outcome)).toMatchObject({ type: 'threw' });
     expect(await wait(proposeAsLeader(server, 1).outcome)).toMatchObject({ type: 'done' });
-    store.tellRoom(false);
+    store.reportFreeSpace(false);
     expect(() => server.propose(1)).toThrow(expect.objectContaining(error));
   });
 

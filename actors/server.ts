@@ -5,7 +5,7 @@
 import { proposal, type ServerId } from '../machines/entry.js';
 import { defaultSettings, type Settings } from '../machines/settings.js';
 import { errorMessageOf } from './applying/applier.js';
-import { onBytes } from './applying/bytesStateMachine.js';
+import { toBytesStateMachine } from './applying/bytesStateMachine.js';
 import {
   type Codec,
   jsonCodec,
@@ -13,10 +13,10 @@ import {
   type StateMachine,
 } from './applying/stateMachine.js';
 import type { WatchLimits } from './applying/watches.js';
-import { type CallOptions, PromisingClient, type WatchOptions } from './client/promisingClient.js';
+import { AsyncClient, type CallOptions, type WatchOptions } from './client/promisingClient.js';
 import type { RequestPort } from './client/sessionClient.js';
 import type { MembersChange } from './membersFormat.js';
-import { type ChangeOptions, changeMembers } from './membership/changeMembers.js';
+import { type ChangeOptions, requestMembersChange } from './membership/changeMembers.js';
 import { removedReason } from './membership/members.js';
 import { type Inspect, inspectFeed } from './observing/inspectFeed.js';
 import type { RaftEvent } from './observing/raftEvents.js';
@@ -158,7 +158,7 @@ export interface ServerInternals {
 const internalsByServer = new WeakMap<object, ServerInternals>();
 
 /** Returns the internals of a server created by `createServer`. */
-export function insideOf(server: object): ServerInternals {
+export function internalsOf(server: object): ServerInternals {
   return internalsByServer.get(server)!;
 }
 
@@ -171,7 +171,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   readonly applied$: Stream<Applied>;
   readonly #actor: ServerActor;
   readonly #router: Router;
-  readonly #client: PromisingClient<C, R, Q, A>;
+  readonly #client: AsyncClient<C, R, Q, A>;
   readonly #codec: Codec;
   readonly #commandBytesMax: number;
   readonly #stateMachine: StateMachine<C, R, Q, A>;
@@ -199,7 +199,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     const actor = new ServerActor({
       ...options,
       clusterId: options.cluster,
-      stateMachine: onBytes(this.#stateMachine, codec),
+      stateMachine: toBytesStateMachine(this.#stateMachine, codec),
       clock,
       random,
       encodeValue,
@@ -211,7 +211,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     this.#router = new Router({ actor, transport, clock, encodeValue, timeoutMs, watches });
     internalsByServer.set(this, { actor, port: this.#router });
     const { commandBytesMax } = options;
-    this.#client = new PromisingClient({ port: this.#router, clock, codec, commandBytesMax });
+    this.#client = new AsyncClient({ port: this.#router, clock, codec, commandBytesMax });
     actor.events$.subscribe(({ type }) => {
       if (type === 'failed') this.#stopRequests(stoppedReason);
       else if (type === 'removed') this.#stopRequests(removedReason);
@@ -272,7 +272,7 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
       throw new RaftError('RAFT_STOPPED', 'notDone', this.#stopReason);
     const { events$, id } = this.#actor;
     const [log, port, clock, timeoutMs] = [this.#actor, this.#router, this.#clock, this.#timeoutMs];
-    return changeMembers({ log, events$, port, clock, timeoutMs, id }, change, options);
+    return requestMembersChange({ log, events$, port, clock, timeoutMs, id }, change, options);
   }
 
   takeSnapshot(): Promise<void> {

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeConfiguration } from '../machines/configuration.js';
 import { roleOf } from '../machines/server.js';
-import { ActorStage, clusterId, stateMachineOf } from '../properties/support/actorStage.js';
+import { ActorHarness, clusterId, stateMachineOf } from '../properties/support/actorStage.js';
 import { appendEntries, entry, requestVote } from '../properties/support/script.js';
 import type { LogStore } from './store/logStore.js';
 import { memoryStore } from './store/memoryStore.js';
@@ -11,8 +11,8 @@ import { memoryNetwork } from './transport/memoryTransport.js';
 import type { Transport } from './transport/transport.js';
 
 /** Returns a stage whose store has these bytes as its configuration entry. */
-function withFirstEntry(bytes: Uint8Array): ActorStage {
-  const stage = new ActorStage();
+function withFirstEntry(bytes: Uint8Array): ActorHarness {
+  const stage = new ActorHarness();
   const identity = { clusterId, serverId: 'S1', storeId: 'store' };
   const first = entry(1, 1, bytes, 'configuration');
   stage.store.open(() => stage.store.found(identity, 1, [first], () => {}));
@@ -28,12 +28,12 @@ function portInUseTransport(): Transport {
 
 describe('startup', () => {
   it('recovers term, vote and log, and starts as a follower', () => {
-    const before = new ActorStage().asServing();
+    const before = new ActorHarness().asServing();
     before.proposes(7);
     before.clock.settle();
     before.actor.stop(() => {});
     before.clock.settle();
-    const s1 = new ActorStage({ store: before.store });
+    const s1 = new ActorHarness({ store: before.store });
     expect(s1.status).toMatchObject({ role: 'stopped', term: 0, lastIndex: 0 });
     expect(s1.starts().started).toEqual([undefined]);
     expect(s1.status).toMatchObject({ role: 'follower', term: 2, lastIndex: 3, commitIndex: 0 });
@@ -42,20 +42,20 @@ describe('startup', () => {
   });
 
   it('is preceded by no timers, writes or messages', () => {
-    const s1 = new ActorStage().founded();
+    const s1 = new ActorHarness().bootstrapped();
     s1.clock.advance(10_000);
     expect([s1.clock.timers, s1.store.writes.length, s1.sent.length]).toEqual([0, 0, 0]);
   });
 
   it('fails on a store that was never bootstrapped', () => {
-    const s1 = new ActorStage().starts();
+    const s1 = new ActorHarness().starts();
     expect(s1.started).toMatchObject([{ code: 'RAFT_NOT_FOUNDED' }]);
     expect(s1.started[0]!.message).toContain('call bootstrapServer');
   });
 
   it('fails on the store of another cluster or server', () => {
     for (const identity of [{ cluster: 'another' }, { id: 'S9' }]) {
-      const s1 = new ActorStage().founded(identity).starts();
+      const s1 = new ActorHarness().bootstrapped(identity).starts();
       expect(s1.started).toMatchObject([{ code: 'RAFT_WRONG_CLUSTER' }]);
       expect(s1.started[0]!.message).toContain(identity.cluster ?? identity.id);
       expect(s1.store.closed).toBe(1);
@@ -68,11 +68,11 @@ describe('startup', () => {
       ...memoryStore({ defer: (run) => run() }),
       open: (done) => done(new Error('no such folder'), undefined as never),
     };
-    expect(new ActorStage({ store: broken }).starts().started).toEqual([
+    expect(new ActorHarness({ store: broken }).starts().started).toEqual([
       new Error('no such folder'),
     ]);
 
-    const second = new ActorStage({ transport: portInUseTransport() }).asFollower();
+    const second = new ActorHarness({ transport: portInUseTransport() }).asFollower();
     expect(second.started).toEqual([new Error('the port is taken')]);
     expect(second.store.closed).toBe(1);
     expect(second.clock.timers).toBe(0);
@@ -89,18 +89,18 @@ describe('startup', () => {
   });
 
   it('queues messages that arrive during recovery', () => {
-    const s1 = new ActorStage().founded();
+    const s1 = new ActorHarness().bootstrapped();
     const heartbeat = appendEntries({ term: 4, prevIndex: 1, prevTerm: 1, terms: [4], commit: 2 });
-    s1.hears(heartbeat); // dropped: the server is not listening yet
+    s1.receives(heartbeat); // dropped: the server is not listening yet
     s1.actor.start((error) => s1.started.push(error));
-    s1.tell(heartbeat);
+    s1.sendToActor(heartbeat);
     s1.clock.settle();
     expect(s1.started).toEqual([undefined]);
     expect(s1.status).toMatchObject({ term: 4, leaderId: 'S2', commitIndex: 2, lastApplied: 2 });
   });
 
   it('records the store ids of its peers', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     expect(s1.store.remembered).toEqual([
       ['S2', 'S2'],
       ['S3', 'S3'],
@@ -108,7 +108,7 @@ describe('startup', () => {
   });
 
   it('leads to an election if no leader is heard', () => {
-    const s1 = new ActorStage().asFollower();
+    const s1 = new ActorHarness().asFollower();
     s1.clock.advance(199);
     expect(s1.sent).toEqual([]);
     s1.clock.advance(1);
@@ -119,8 +119,8 @@ describe('startup', () => {
 
 describe('a follower', () => {
   it('acknowledges entries only once they are durable', () => {
-    const s1 = new ActorStage().asFollower();
-    s1.tell(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms: [2, 2] }));
+    const s1 = new ActorHarness().asFollower();
+    s1.sendToActor(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms: [2, 2] }));
     s1.clock.turn(); // the message arrives and the write starts
     expect(s1.status.lastIndex).toBe(3);
     expect(s1.actor.durableWrite).toBe(0);
@@ -131,14 +131,14 @@ describe('a follower', () => {
   });
 
   it('keeps handling messages while it applies a backlog in slices', () => {
-    const s1 = new ActorStage({ settings: { electionTimeoutMinMs: 200 } }).asFollower();
+    const s1 = new ActorHarness({ settings: { electionTimeoutMinMs: 200 } }).asFollower();
     const terms = Array<number>(12_287).fill(2);
-    s1.hears(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms }));
-    s1.tell(appendEntries({ term: 2, prevIndex: 12_288, prevTerm: 2, commit: 12_000 }));
+    s1.receives(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms }));
+    s1.sendToActor(appendEntries({ term: 2, prevIndex: 12_288, prevTerm: 2, commit: 12_000 }));
     s1.clock.turn();
     expect(s1.status).toMatchObject({ commitIndex: 12_000, lastApplied: 4_096 });
-    s1.tell(appendEntries({ term: 2, prevIndex: 12_288, prevTerm: 2, commit: 12_100 }));
-    s1.tell(appendEntries({ term: 2, prevIndex: 12_288, prevTerm: 2, commit: 12_288 }));
+    s1.sendToActor(appendEntries({ term: 2, prevIndex: 12_288, prevTerm: 2, commit: 12_100 }));
+    s1.sendToActor(appendEntries({ term: 2, prevIndex: 12_288, prevTerm: 2, commit: 12_288 }));
     let before = s1.status.lastApplied;
     while (s1.clock.deferred > 0) {
       s1.clock.turn();
@@ -152,7 +152,7 @@ describe('a follower', () => {
 
 describe('a proposal', () => {
   it('is accepted only by a leader', () => {
-    const s1 = new ActorStage().asFollower();
+    const s1 = new ActorHarness().asFollower();
     expect(s1.proposes(1)).toBeUndefined();
     s1.clock.advance(200);
     expect(s1.status.role).toBe('preCandidate');
@@ -161,7 +161,7 @@ describe('a proposal', () => {
   });
 
   it('returns its position immediately, and is done once applied', () => {
-    const s1 = new ActorStage({
+    const s1 = new ActorHarness({
       stateMachine: stateMachineOf({ apply: (bytes) => bytes[0]! * 2 }),
     }).asServing();
     const proposed = s1.proposes(21)!;
@@ -174,7 +174,7 @@ describe('a proposal', () => {
   });
 
   it('shares one write and one message with the others of its tick', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const writes = s1.store.writes.length;
     const messages = s1.sentOf('AppendEntriesRequest').length;
     const positions = Array.from({ length: 100 }, (_, i) => s1.proposes(i)!);
@@ -189,7 +189,7 @@ describe('a proposal', () => {
   });
 
   it('gets the right index when made during an apply', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const positions: (number | undefined)[] = [];
     s1.actor.applied$.subscribe(({ entry: { bytes } }) => {
       if (bytes[0] === 1) for (const byte of [2, 3]) positions.push(s1.proposes(byte)?.index);
@@ -202,7 +202,7 @@ describe('a proposal', () => {
   });
 
   it('gets the right index when made right after the election', () => {
-    const s1 = new ActorStage();
+    const s1 = new ActorHarness();
     const positions: (number | undefined)[] = [];
     s1.actor.events$.subscribe(({ type }) => {
       if (type === 'electionWon') positions.push(s1.proposes(1)?.index);
@@ -213,30 +213,30 @@ describe('a proposal', () => {
   });
 
   it('is rejected during the step that deposes the leader', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const accepted: unknown[] = [];
     s1.actor.steps$.subscribe(({ after }) => {
       if (roleOf(after) === 'follower') accepted.push(s1.proposes(1));
     });
-    s1.hears(appendEntries({ term: 9 }));
+    s1.receives(appendEntries({ term: 9 }));
     expect(s1.status).toMatchObject({ role: 'follower', term: 9 });
     expect(new Set(accepted)).toEqual(new Set([undefined]));
   });
 
   it('is notDone if the next leader overwrites its entry', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const [kept, lost] = [s1.proposes(1)!, s1.proposes(2)!];
     s1.clock.settle();
     const others = [entry(4, 3)];
-    s1.hears(appendEntries({ term: 3, prevIndex: 3, prevTerm: 2, entries: others, commit: 4 }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 3, prevTerm: 2, entries: others, commit: 4 }));
     expect(kept.endings).toMatchObject([{ type: 'done', index: 3 }]);
     expect(lost.endings).toMatchObject([{ type: 'notDone' }]);
   });
 
   it('stays pending after losing leadership, and is unknown at its deadline', () => {
-    const s1 = new ActorStage({ proposalTimeoutMs: 700 }).asServing();
+    const s1 = new ActorHarness({ proposalTimeoutMs: 700 }).asServing();
     const proposed = s1.proposes(1)!;
-    s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
     expect(s1.status).toMatchObject({ role: 'follower', leaderId: 'S2' });
     s1.clock.advance(699);
     expect(proposed.endings).toEqual([]);
@@ -251,7 +251,7 @@ describe('a proposal', () => {
         throw error;
       },
     });
-    const s1 = new ActorStage({ stateMachine }).asServing();
+    const s1 = new ActorHarness({ stateMachine }).asServing();
     const proposed = s1.proposes(1)!;
     s1.clock.settle();
     s1.isReplicated();
@@ -268,8 +268,8 @@ describe('a proposal', () => {
       fc.constant('elect'),
     );
     const property = fc.property(fc.array(action, { maxLength: 40, size: 'max' }), (actions) => {
-      const s1 = new ActorStage({ proposalTimeoutMs: 1_000_000 }).asServing();
-      const accepted: NonNullable<ReturnType<ActorStage['proposes']>>[] = [];
+      const s1 = new ActorHarness({ proposalTimeoutMs: 1_000_000 }).asServing();
+      const accepted: NonNullable<ReturnType<ActorHarness['proposes']>>[] = [];
       const propose = () => {
         const proposed = s1.proposes(accepted.length);
         if (proposed !== undefined) accepted.push(proposed);
@@ -286,7 +286,7 @@ describe('a proposal', () => {
           const prevTerm = s1.log.termAt(prevIndex)!;
           const others = [entry(prevIndex + 1, term + 1), entry(prevIndex + 2, term + 1)];
           const append = { term: term + 1, prevIndex, prevTerm, entries: others };
-          s1.hears(appendEntries({ ...append, commit: prevIndex }));
+          s1.receives(appendEntries({ ...append, commit: prevIndex }));
         }
       }
       s1.asLeader().isReplicated();
@@ -305,7 +305,7 @@ describe('a proposal', () => {
 
 describe('a server reports', () => {
   it('each change of role, term or leader once', () => {
-    const s1 = new ActorStage();
+    const s1 = new ActorHarness();
     const changes: unknown[][] = [];
     s1.actor.events$.subscribe((event) => {
       if (event.type !== 'changed') return;
@@ -319,10 +319,10 @@ describe('a server reports', () => {
       ['leader', 2, 'S1'],
     ]);
     changes.length = 0;
-    s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
-    s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
-    s1.hears(appendEntries({ term: 5, prevIndex: 2, prevTerm: 2 })); // re-elected in between
-    s1.hears(appendEntries({ from: 'S3', term: 6, prevIndex: 2, prevTerm: 2 }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
+    s1.receives(appendEntries({ term: 5, prevIndex: 2, prevTerm: 2 })); // re-elected in between
+    s1.receives(appendEntries({ from: 'S3', term: 6, prevIndex: 2, prevTerm: 2 }));
     s1.actor.stop(() => {});
     expect(changes).toEqual([
       ['follower', 3, 'S2'],
@@ -333,7 +333,7 @@ describe('a server reports', () => {
   });
 
   it('each step with its snapshots and effects', () => {
-    const s1 = new ActorStage().founded();
+    const s1 = new ActorHarness().bootstrapped();
     const steps: [string | undefined, number, number, number][] = [];
     s1.actor.steps$.subscribe(({ event, before, after, effects }) => {
       const terms = [before?.context.currentTerm ?? 0, after.context.currentTerm] as const;
@@ -341,7 +341,7 @@ describe('a server reports', () => {
     });
     s1.starts();
     expect(steps).toEqual([[undefined, 0, 1, 1]]);
-    s1.hears(requestVote({ term: 4 }));
+    s1.receives(requestVote({ term: 4 }));
     // The effects are two writes (term and vote), the response and the timer restart.
     expect(steps.slice(1)).toMatchObject([
       ['RequestVoteRequest', 1, 4, expect.any(Number)],
@@ -351,7 +351,7 @@ describe('a server reports', () => {
 
   it('each applied entry with its result', () => {
     const stateMachine = stateMachineOf({ apply: ([byte]) => `got ${byte}` });
-    const s1 = new ActorStage({ stateMachine }).founded();
+    const s1 = new ActorHarness({ stateMachine }).bootstrapped();
     const applied: unknown[][] = [];
     s1.actor.applied$.subscribe(({ entry: { index, kind }, outcome }) =>
       applied.push([index, kind, outcome]),
@@ -367,7 +367,7 @@ describe('a server reports', () => {
   });
 
   it('its current status', () => {
-    const s1 = new ActorStage();
+    const s1 = new ActorHarness();
     s1.asServing().proposes(1);
     s1.clock.settle();
     expect(s1.status).toEqual({

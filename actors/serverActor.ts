@@ -47,15 +47,15 @@ import {
   MembershipManager,
   removedReason,
 } from './membership/members.js';
-import { forgettingOf, type RaftEvent } from './observing/raftEvents.js';
+import { detectLostEntries, type RaftEvent } from './observing/raftEvents.js';
 import { RoleWatch } from './observing/roleWatch.js';
 import { membersStatusOf, type Status, statusOf } from './observing/status.js';
 import { type Observable, Subject } from './observing/subject.js';
-import type { EntryOutcome, Settle } from './outcome.js';
+import type { EntryOutcome, SettleCallback } from './outcome.js';
 import { LeaderReads } from './pending/leaderReads.js';
 import { PendingProposals } from './pending/pendingProposals.js';
-import type { ReadDone } from './pending/readQueue.js';
-import { StateWaits } from './pending/stateWaits.js';
+import type { ReadCallback } from './pending/readQueue.js';
+import { IndexWaiters } from './pending/stateWaits.js';
 import { asError, type RaftErrorCode } from './raftError.js';
 import type { ServerActorOptions } from './serverActorOptions.js';
 import { createServerTime, type ServerTime } from './serverTime.js';
@@ -63,11 +63,11 @@ import { Snapshots } from './snapshots/snapshots.js';
 import { Startup } from './startup.js';
 import type { Recovered } from './store/logStore.js';
 import { jumpMinMs } from './time/steadyClock.js';
-import { selfDescription } from './transport/handshake.js';
+import { releaseFields } from './transport/handshake.js';
 import { subscribeToTransport } from './transportInput.js';
 
 /** One step of the statechart, for observers such as recorders, checkers and diagrams. */
-export interface Step {
+export interface ServerStep {
   readonly event: ServerEvent | undefined;
   readonly before: ServerSnapshot | undefined;
   readonly after: ServerSnapshot;
@@ -86,7 +86,7 @@ export interface ProposalRejection {
 }
 
 /** The log position of an accepted proposal, or why it was rejected. */
-export type Place = { readonly index: number; readonly term: number } | ProposalRejection;
+export type ProposeResult = { readonly index: number; readonly term: number } | ProposalRejection;
 
 export class ServerActor {
   readonly id: ServerId;
@@ -99,13 +99,13 @@ export class ServerActor {
   readonly #reads: LeaderReads;
   readonly #leaderHooks: LeaderHooks;
   readonly #applier: Applier;
-  readonly #applyWaiters = new StateWaits();
+  readonly #applyWaiters = new IndexWaiters();
   readonly #members: MembershipManager;
   readonly #disk: DiskWrites;
   readonly #snapshots: Snapshots;
   readonly #startup: Startup;
   readonly #roles: RoleWatch;
-  readonly #steps = new Subject<Step>();
+  readonly #steps = new Subject<ServerStep>();
   readonly #applied = new Subject<Applied>();
   readonly #events = new Subject<RaftEvent>();
   readonly #subscriptions: Subscription[] = [];
@@ -156,7 +156,7 @@ export class ServerActor {
     this.#applier = new Applier({
       stateMachine,
       encodeValue: options.encodeValue ?? ((value) => value as Uint8Array),
-      applied: this.#onEntryApplied,
+      onApplied: this.#onEntryApplied,
       sessionLimits: options.sessionLimits,
       entriesPerTurnMax: options.turnLimits?.entriesPerTurnMax,
       monotonicMs: () => clock.monotonicMs(),
@@ -197,8 +197,8 @@ export class ServerActor {
       turnLimits: options.turnLimits,
       send: (to, message) => transport.send(to, 0, message),
       post: (event) => this.#mailbox.post(event),
-      tell: (event) => this.#emit(event),
-      covered: (index) => this.#proposals.covered(index),
+      emit: (event) => this.#emit(event),
+      covered: (index) => this.#proposals.onSnapshotInstalled(index),
       restored: () => {
         this.#members.onApplied(this.#context!.snapshot.configuration);
         this.#runGuarded(() => this.#apply());
@@ -206,9 +206,9 @@ export class ServerActor {
       failed: (error) => this.#fail(error),
     });
     this.#roles = new RoleWatch({
-      tookOffice: () => this.#onElected(),
-      leftOffice: () => this.#onLeadershipLost(),
-      tell: (event) => this.#emit(event),
+      onLeadershipGained: () => this.#onElected(),
+      onLeadershipLost: () => this.#onLeadershipLost(),
+      emit: (event) => this.#emit(event),
       changed: () => this.#emitStatus(),
     });
     this.#startup = new Startup({
@@ -227,7 +227,7 @@ export class ServerActor {
   }
 
   /** Emits every step of the statechart. Has no cost without subscribers. */
-  get steps$(): Observable<Step> {
+  get steps$(): Observable<ServerStep> {
     return this.#steps;
   }
 
@@ -278,7 +278,7 @@ export class ServerActor {
    * position. The proposals of one event-loop tick share one write and one message. They are
    * appended before the server handles any other event.
    */
-  propose(proposal: ProposedEntry, settle: Settle): Place {
+  propose(proposal: ProposedEntry, settle: SettleCallback): ProposeResult {
     const rejection = this.#checkAdmission();
     if (rejection !== undefined) return rejection;
     const term = this.term;
@@ -297,7 +297,7 @@ export class ServerActor {
   /**
    * Calls `done` when a read of the local state is linearizable. Fails unless this is the leader.
    */
-  read(done: ReadDone): void {
+  read(done: ReadCallback): void {
     if (!this.isLeader) return done(`server ${this.id} does not lead`);
     this.#reads.queue.add(done);
     this.#mailbox.flushSoon();
@@ -307,7 +307,7 @@ export class ServerActor {
    * Calls `done` once `index` is applied, or with an error if the server stops. Returns a cancel
    * function.
    */
-  whenApplied(index: number, done: ReadDone): () => void {
+  whenApplied(index: number, done: ReadCallback): () => void {
     if (!this.#isStopped) return this.#applyWaiters.add(index, done);
     done('the server stopped');
     return () => {};
@@ -344,7 +344,7 @@ export class ServerActor {
   }
 
   /** Like `whenApplied`, but waits for a configuration after `index` to appear in the log. */
-  whenMembersChange(index: number, done: ReadDone): () => void {
+  whenMembersChange(index: number, done: ReadCallback): () => void {
     if (!this.#isStopped) return this.#members.whenConfigurationAfter(index, done);
     done('the server stopped');
     return () => {};
@@ -395,7 +395,7 @@ export class ServerActor {
 
   /** Sends overdue heartbeats. Call it periodically during work that blocks the event loop. */
   breathe(): void {
-    this.#time.timers.look(this.#time.clock.monotonicMs());
+    this.#time.timers.checkOverdue(this.#time.clock.monotonicMs());
   }
 
   /** Whether the server was stopped, or stopped itself. */
@@ -467,11 +467,11 @@ export class ServerActor {
 
   readonly #onStep: MailboxOptions['onStep'] = (event, before, after, effects) => {
     if (this.#steps.observed) this.#steps.next({ event, before, after, effects });
-    this.#roles.stepped(event, before, after);
-    const lostStateEvent = forgettingOf(event, before, after);
+    this.#roles.onStep(event, before, after);
+    const lostStateEvent = detectLostEntries(event, before, after);
     if (lostStateEvent !== undefined) this.#emit(lostStateEvent);
     if (event.type === 'InstallSnapshotResponse')
-      this.#snapshots.noticeInstall(event.from, before, after);
+      this.#snapshots.checkTransferDone(event.from, before, after);
     this.#members.onStep(after.context);
     for (const effect of effects) {
       if (!isSuperseded(effect, effects)) this.#perform(effect);
@@ -488,20 +488,20 @@ export class ServerActor {
   #onElected(): void {
     this.#admission.reset(this.#context!.log.bytesFrom(this.lastApplied + 1));
     this.#reads.scheduleTick();
-    this.#snapshots.takeOffice();
+    this.#snapshots.onLeadershipGained();
     this.#leaderHooks.onElected();
   }
 
   #onLeadershipLost(): void {
     this.#reads.onLeadershipLost(`server ${this.id} is no longer the leader`, this.commitIndex);
     this.#leaderHooks.stopLeading();
-    this.#snapshots.leaveOffice();
+    this.#snapshots.onLeadershipLost();
   }
 
   /** Returns the cluster's lowest feature level. Without handshakes, all run the same release. */
   #lowestFeatureLevel(): number {
     const { transport } = this.#options;
-    const { featureLevel: own } = selfDescription;
+    const { featureLevel: own } = releaseFields;
     const { featureLevels } = transport;
     if (featureLevels === undefined) return own;
     const others = serversOf(this.#context!.configuration).filter((id) => id !== this.id);
@@ -554,9 +554,9 @@ export class ServerActor {
     const { log, commitIndex } = this.#context!;
     const hasMore = this.#applier.apply(log, commitIndex);
     this.#reads.serveReady(this.#applier.lastApplied);
-    this.#applyWaiters.reached(this.#applier.lastApplied);
+    this.#applyWaiters.advanceTo(this.#applier.lastApplied);
     if (this.isLeader) this.#runLeaderTasks();
-    this.#snapshots.takeWhenDue();
+    this.#snapshots.takeIfDue();
     if (!hasMore) return;
     this.#isApplyDeferred = true;
     this.#time.clock.defer(() => {
@@ -576,7 +576,7 @@ export class ServerActor {
     if (entry.kind === 'configuration') {
       this.#members.onApplied(decodeConfiguration(entry.index, entry.bytes));
     }
-    this.#proposals.applied(entry, outcome);
+    this.#proposals.onApplied(entry, outcome);
     if (this.#applied.observed) this.#applied.next({ entry, outcome });
   };
 

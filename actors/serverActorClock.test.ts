@@ -1,13 +1,13 @@
 /** Tests a server whose wall clock is wrong. */
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
-import { ActorStage } from '../properties/support/actorStage.js';
+import { ActorHarness } from '../properties/support/actorStage.js';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { appendEntries } from '../properties/support/script.js';
 
 describe('a server’s wall clock', () => {
   it('emits an event when it jumps, and log time ignores the jump', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const { logTimeMs } = s1.status;
     s1.clock.wallAheadMs = 1e12;
     s1.proposes(1);
@@ -21,9 +21,11 @@ describe('a server’s wall clock', () => {
   it('is ignored when far ahead: log time continues from the previous leader’s', () => {
     const clock = new ManualClock();
     clock.wallAheadMs = 1e12;
-    const s1 = new ActorStage({ clock }).asFollower();
+    const s1 = new ActorHarness({ clock }).asFollower();
     const written = { ...proposal('command'), index: 2, term: 2, stampMs: 1_000_000 };
-    s1.hears(appendEntries({ from: 'S2', term: 2, prevIndex: 1, prevTerm: 1, entries: [written] }));
+    s1.receives(
+      appendEntries({ from: 'S2', term: 2, prevIndex: 1, prevTerm: 1, entries: [written] }),
+    );
     expect(s1.eventsOf('clockApart')).toMatchObject([{ ms: 1e12 - 1_000_000 }]);
     s1.asServing().proposes(1);
     clock.settle();

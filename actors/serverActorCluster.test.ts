@@ -5,7 +5,7 @@ import { clusterId, stateMachineOf } from '../properties/support/actorStage.js';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { serverRandom } from '../sim/chance.js';
 import { SectorDisk } from '../sim/disks/disk.js';
-import { found } from './founding.js';
+import { bootstrapStore } from './founding.js';
 import type { EntryOutcome } from './outcome.js';
 import { ServerActor } from './serverActor.js';
 import { walStore } from './store/wal/walStore.js';
@@ -29,7 +29,9 @@ class Host {
     const store = walStore({ disk: this.disk, segmentBytes: 16 * 1024 });
     const random = serverRandom(1, Number(id.slice(1)));
     store.open(() => {
-      found(store, { clusterId, serverId: id, servers }, random, () => store.close(() => {}));
+      bootstrapStore(store, { clusterId, serverId: id, servers }, random, () =>
+        store.close(() => {}),
+      );
     });
     cluster.clock.settle();
   }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeConfiguration } from '../machines/configuration.js';
 import type { LogBase } from '../machines/log.js';
 import type { InstallSnapshotRequest, InstallSnapshotResponse } from '../machines/messages.js';
-import { type ActorStage, listStage } from '../properties/support/actorStage.js';
+import { type ActorHarness, listHarness } from '../properties/support/actorStage.js';
 import { appendEntries, appended, conflicted, requestVote } from '../properties/support/script.js';
 import { firstEntry } from './founding.js';
 import { encodeSnapshot } from './snapshots/snapshotFormat.js';
@@ -44,11 +44,11 @@ function chunk(
 }
 
 /** Sends the whole snapshot from S2, following the offsets that S1 requests. */
-function sendWholeSnapshot(s1: ActorStage, encoded: Uint8Array, size: number): readonly number[] {
+function sendWholeSnapshot(s1: ActorHarness, encoded: Uint8Array, size: number): readonly number[] {
   const offsets: number[] = [];
   for (let offset = 0, sent = 0; sent < 100; sent++) {
     offsets.push(offset);
-    s1.hears(chunk(encoded, offset, size));
+    s1.receives(chunk(encoded, offset, size));
     const answer = s1.sentOf('InstallSnapshotResponse').at(-1)!;
     if (answer.isInstalled) break;
     offset = answer.offset;
@@ -68,7 +68,7 @@ function chunkResponse(
 
 describe('a follower that receives a snapshot', () => {
   it('stores the chunks, restores its state, and resumes applying', () => {
-    const { s1, state } = listStage();
+    const { s1, state } = listHarness();
     s1.asFollower();
     const encoded = snapshotOf(base, [7, 8, 9]);
     const offsets = Array.from({ length: Math.ceil(encoded.length / 50) }, (_, i) => i * 50);
@@ -79,23 +79,23 @@ describe('a follower that receives a snapshot', () => {
       { type: 'snapshotInstalled', index: 50, bytes: encoded.length },
     ]);
     const next = { prevIndex: 50, prevTerm: 2, terms: [3, 3], commit: 52 };
-    s1.hears(appendEntries({ term: 3, ...next }));
+    s1.receives(appendEntries({ term: 3, ...next }));
     expect(state).toEqual([7, 8, 9, 51, 52]);
     expect(s1.store.openSnapshots).toBe(0);
   });
 
   it('accepts entries during the restore, and applies them afterwards', () => {
-    const { s1, state } = listStage();
+    const { s1, state } = listHarness();
     s1.asFollower();
     const largeState = Array<number>(600_000).fill(7);
     const encoded = snapshotOf(base, largeState);
-    s1.tell(chunk(encoded, 0, encoded.length));
+    s1.sendToActor(chunk(encoded, 0, encoded.length));
     const next = { prevIndex: 50, prevTerm: 2, terms: [3, 3], commit: 52 };
     let sent = 0;
     for (let turns = 0; turns < 100 && s1.status.lastApplied < 52; turns++) {
       s1.clock.turn();
       if (s1.status.snapshotIndex === 50 && sent++ === 0) {
-        s1.tell(appendEntries({ term: 3, ...next }));
+        s1.sendToActor(appendEntries({ term: 3, ...next }));
       }
       if (s1.status.lastApplied < 50) expect(state).toEqual([]);
     }
@@ -109,13 +109,13 @@ describe('a follower that receives a snapshot', () => {
 
   it('can be elected during the restore, and counts its unapplied entries', () => {
     const settings = { uncommittedBytesMax: 40 };
-    const { s1, state } = listStage({ settings });
+    const { s1, state } = listHarness({ settings });
     s1.asFollower();
     const encoded = snapshotOf(base, [7]);
     const terms = Array<number>(30).fill(3); // two bytes each
     s1.store.openSnapshot = () => {}; // the restore never finishes
-    s1.hears(chunk(encoded, 0, encoded.length));
-    s1.hears(appendEntries({ term: 3, prevIndex: 50, prevTerm: 2, terms }));
+    s1.receives(chunk(encoded, 0, encoded.length));
+    s1.receives(appendEntries({ term: 3, prevIndex: 50, prevTerm: 2, terms }));
     s1.asLeader();
     expect(s1.status).toMatchObject({ role: 'leader', lastApplied: 0, lastIndex: 81 });
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
@@ -123,54 +123,54 @@ describe('a follower that receives a snapshot', () => {
   });
 
   it('acknowledges it only once the log reset is durable', () => {
-    const { s1 } = listStage();
+    const { s1 } = listHarness();
     s1.asFollower();
-    s1.hears(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms: [1, 1] }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms: [1, 1] }));
     s1.store.hang();
     const encoded = snapshotOf(base, [7]);
-    s1.hears(chunk(encoded, 0, encoded.length));
+    s1.receives(chunk(encoded, 0, encoded.length));
     expect(s1.store.writes.at(-1)).toMatchObject({ base, entries: [] });
     expect(s1.sentOf('InstallSnapshotResponse')).toEqual([]);
-    s1.store.answer();
+    s1.store.resumeWrites();
     s1.clock.settle();
     expect(s1.sentOf('InstallSnapshotResponse')).toMatchObject([{ isInstalled: true }]);
   });
 
   it('keeps the suffix of a log that has the snapshot’s last entry (Figure 13, 6)', () => {
-    const { s1, state } = listStage();
+    const { s1, state } = listHarness();
     s1.asFollower();
     const terms = [...Array<number>(49).fill(2), 3];
-    s1.hears(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms }));
     const encoded = snapshotOf(base, [7]);
-    s1.hears(chunk(encoded, 0, encoded.length));
+    s1.receives(chunk(encoded, 0, encoded.length));
     expect(s1.status).toMatchObject({ lastIndex: 51, baseIndex: 50, lastApplied: 50 });
-    s1.hears(appendEntries({ term: 3, prevIndex: 51, prevTerm: 3, commit: 51 }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 51, prevTerm: 3, commit: 51 }));
     expect(state).toEqual([7, 51]);
   });
 
   it('adopts its configuration', () => {
-    const { s1 } = listStage();
+    const { s1 } = listHarness();
     sendWholeSnapshot(s1.asFollower(), snapshotOf(base, []), 1_000);
     expect(s1.actor.snapshot!.context.configuration).toEqual(configuration);
   });
 
   it('restores it again after a restart', () => {
-    const { s1: before } = listStage();
+    const { s1: before } = listHarness();
     sendWholeSnapshot(before.asFollower(), snapshotOf(base, [7, 8]), 100);
     before.actor.stop(() => {});
     before.clock.settle();
-    const { s1, state } = listStage({ store: before.store, clock: before.clock });
+    const { s1, state } = listHarness({ store: before.store, clock: before.clock });
     s1.starts();
     expect([s1.started, state]).toEqual([[undefined], [7, 8]]);
     expect(s1.status).toMatchObject({ term: 3, lastApplied: 50, baseIndex: 50, lastIndex: 50 });
   });
 
   it('rejects a corrupt snapshot, keeps its state, and accepts the next', () => {
-    const { s1, state } = listStage();
+    const { s1, state } = listHarness();
     s1.asFollower();
     const encoded = snapshotOf(base, [7, 8]);
     const damaged = encoded.with(encoded.length - 30, encoded.at(-30)! ^ 1);
-    s1.hears(chunk(damaged, 0, damaged.length));
+    s1.receives(chunk(damaged, 0, damaged.length));
     expect(s1.eventsOf('snapshotFailed')).toHaveLength(1);
     expect([state, s1.failures, s1.status.snapshotIndex]).toEqual([[], [], 0]);
     sendWholeSnapshot(s1, encoded, 40);
@@ -178,16 +178,16 @@ describe('a follower that receives a snapshot', () => {
   });
 
   it('settles the proposals that the snapshot covers as unknown', () => {
-    const { s1 } = listStage({ proposalTimeoutMs: 60_000 });
+    const { s1 } = listHarness({ proposalTimeoutMs: 60_000 });
     s1.asServing();
     const [covered, beyond] = [s1.proposes(1)!, s1.proposes(2)!];
     s1.clock.settle();
     const encoded = snapshotOf({ index: 3, term: 2, stampMs: 3 }, [1]);
     const overrides = { base: { index: 3, term: 2, stampMs: 3 } };
-    s1.hears(chunk(encoded, 0, encoded.length, overrides));
+    s1.receives(chunk(encoded, 0, encoded.length, overrides));
     expect(covered.endings).toMatchObject([{ type: 'unknown' }]);
     expect(beyond.endings).toEqual([]);
-    s1.hears(appendEntries({ term: 3, prevIndex: 4, prevTerm: 2, terms: [3], commit: 5 }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 4, prevTerm: 2, terms: [3], commit: 5 }));
     expect(beyond.endings).toMatchObject([{ type: 'done', index: 4 }]);
   });
 });
@@ -196,16 +196,16 @@ describe('a leader whose follower needs compacted entries', () => {
   /** Returns a leader with a fully compacted log, after S2 has reported an empty one. */
   function leaderSendingSnapshot(chunkBytesMax = 60) {
     const settings = { snapshotAfterEntries: 1_000, trailingEntriesMax: 0, chunkBytesMax };
-    const { s1, state } = listStage({ settings });
+    const { s1, state } = listHarness({ settings });
     s1.asLeader();
     for (const byte of [1, 2, 3]) s1.proposes(byte);
     s1.clock.settle();
-    s1.hears(appended({ from: 'S3', term: 2, match: 5 }));
+    s1.receives(appended({ from: 'S3', term: 2, match: 5 }));
     s1.actor.takeSnapshot();
     s1.clock.settle();
     expect(s1.status.baseIndex).toBe(5);
     const shortLog = { prevIndex: 1, conflictTerm: 0, conflictIndex: 1 };
-    s1.hears(conflicted({ term: 2, ...shortLog }));
+    s1.receives(conflicted({ term: 2, ...shortLog }));
     return { s1, state };
   }
 
@@ -218,11 +218,11 @@ describe('a leader whose follower needs compacted entries', () => {
       expect(chunks()).toHaveLength(sent);
       expect(s1.status.followers['S2']).toMatchObject({ state: 'snapshotting' });
       const { offset, bytes } = chunks().at(-1)!;
-      s1.hears(chunkResponse(5, offset + bytes.length));
+      s1.receives(chunkResponse(5, offset + bytes.length));
     }
     expect(chunks().length).toBeGreaterThan(2);
     expect(s1.eventsOf('snapshotSent')).toEqual([]);
-    s1.hears(chunkResponse(5, 0, true));
+    s1.receives(chunkResponse(5, 0, true));
     expect(s1.eventsOf('snapshotSent')).toEqual([{ type: 'snapshotSent', to: 'S2', index: 5 }]);
     expect(
       s1
@@ -233,9 +233,9 @@ describe('a leader whose follower needs compacted entries', () => {
     expect(s1.store.openSnapshots).toBe(0);
     // Another server can restore the bytes that were sent.
     const encoded = Uint8Array.from(chunks().flatMap(({ bytes }) => [...bytes]));
-    const { s1: other, state } = listStage();
+    const { s1: other, state } = listHarness();
     const { base: sentBase } = chunks()[0]!;
-    other.asFollower().hears(chunk(encoded, 0, encoded.length, { base: sentBase }));
+    other.asFollower().receives(chunk(encoded, 0, encoded.length, { base: sentBase }));
     expect(state).toEqual([1, 2, 3]);
   });
 
@@ -245,7 +245,7 @@ describe('a leader whose follower needs compacted entries', () => {
     expect(offsets()).toEqual([0]);
     for (let elapsedMs = 0; elapsedMs < 900; elapsedMs += 50) {
       s1.clock.advance(50);
-      s1.hears(appended({ from: 'S3', term: 2, match: 5 }));
+      s1.receives(appended({ from: 'S3', term: 2, match: 5 }));
     }
     expect(offsets()).toEqual([0, 0, 0]);
   });
@@ -253,13 +253,13 @@ describe('a leader whose follower needs compacted entries', () => {
   it('retries after failing to read its snapshot', () => {
     const { s1 } = leaderSendingSnapshot();
     s1.store.failing.add('read');
-    s1.hears(chunkResponse(5, 60));
+    s1.receives(chunkResponse(5, 60));
     expect(s1.eventsOf('snapshotFailed')).toHaveLength(1);
     expect([s1.failures, s1.store.openSnapshots]).toEqual([[], 0]);
     s1.store.failing.clear();
     for (let elapsedMs = 0; elapsedMs < 450; elapsedMs += 50) {
       s1.clock.advance(50);
-      s1.hears(appended({ from: 'S3', term: 2, match: 5 }));
+      s1.receives(appended({ from: 'S3', term: 2, match: 5 }));
     }
     expect(s1.sentOf('InstallSnapshotRequest').at(-1)!.offset).toBe(60);
   });
@@ -272,7 +272,7 @@ describe('a leader whose follower needs compacted entries', () => {
     ]) {
       const { s1 } = leaderSendingSnapshot();
       expect(s1.store.openSnapshots).toBe(1);
-      s1.hears(message);
+      s1.receives(message);
       expect(s1.status.role).toBe('follower');
       expect([s1.store.openSnapshots, s1.eventsOf('snapshotSent')]).toEqual([0, []]);
     }
@@ -281,7 +281,7 @@ describe('a leader whose follower needs compacted entries', () => {
   it('closes the snapshot when stopped', () => {
     for (let turns = 0; turns < 4; turns++) {
       const { s1 } = leaderSendingSnapshot();
-      s1.tell(chunkResponse(5, 60));
+      s1.sendToActor(chunkResponse(5, 60));
       for (let turn = 0; turn < turns; turn++) s1.clock.turn();
       s1.actor.stop(() => {});
       s1.clock.settle();
@@ -292,13 +292,13 @@ describe('a leader whose follower needs compacted entries', () => {
 });
 
 describe('a stopped server', () => {
-  const stopping: readonly [string, (s1: ActorStage) => void][] = [
-    ['received', (s1) => s1.tell(chunk(snapshotOf(base, [7]), 0, 40))],
-    ['received and restored', (s1) => s1.tell(chunk(snapshotOf(base, [7]), 0, 10_000))],
+  const stopping: readonly [string, (s1: ActorHarness) => void][] = [
+    ['received', (s1) => s1.sendToActor(chunk(snapshotOf(base, [7]), 0, 40))],
+    ['received and restored', (s1) => s1.sendToActor(chunk(snapshotOf(base, [7]), 0, 10_000))],
   ];
   it.each(stopping)('releases everything at any tick while a snapshot is %s', (_, begin) => {
     for (let turns = 0; turns < 12; turns++) {
-      const { s1 } = listStage();
+      const { s1 } = listHarness();
       s1.asFollower();
       begin(s1);
       for (let turn = 0; turn < turns; turn++) s1.clock.turn();

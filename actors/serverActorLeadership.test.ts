@@ -4,14 +4,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
-import { ActorStage } from '../properties/support/actorStage.js';
+import { ActorHarness } from '../properties/support/actorStage.js';
 import { appendEntries, appended, entry, requestVote } from '../properties/support/script.js';
 
 const uncommittedBytesMax = 100;
 
 /** Returns a serving leader with a limit of 100 uncommitted bytes. */
-function serving(): ActorStage {
-  return new ActorStage({ settings: { uncommittedBytesMax } }).asServing();
+function serving(): ActorHarness {
+  return new ActorHarness({ settings: { uncommittedBytesMax } }).asServing();
 }
 
 /** Returns a command of `count` bytes. */
@@ -20,24 +20,24 @@ function bytes(count: number): number[] {
 }
 
 /** Advances time while a follower responds to heartbeats without acknowledging new entries. */
-function keepQuorumFor(s1: ActorStage, ms: number): void {
+function keepQuorumFor(s1: ActorHarness, ms: number): void {
   for (let elapsedMs = 0; elapsedMs < ms; elapsedMs += 50) {
     s1.clock.advance(50);
     const { term, commitIndex } = s1.status;
-    if (s1.status.role === 'leader') s1.hears(appended({ term, match: commitIndex }));
+    if (s1.status.role === 'leader') s1.receives(appended({ term, match: commitIndex }));
   }
 }
 
 /** Lets a new leader overwrite all uncommitted entries. */
-function overwriteUncommitted(s1: ActorStage): void {
+function overwriteUncommitted(s1: ActorHarness): void {
   const { commitIndex, term } = s1.status;
   const prevTerm = s1.log.termAt(commitIndex)!;
   const entries = [entry(commitIndex + 1, term + 1)];
-  s1.hears(appendEntries({ term: term + 1, prevIndex: commitIndex, prevTerm, entries }));
+  s1.receives(appendEntries({ term: term + 1, prevIndex: commitIndex, prevTerm, entries }));
 }
 
 /** Proposes one-byte commands until one is rejected, and returns how many were accepted. */
-function remainingCapacity(s1: ActorStage): number {
+function remainingCapacity(s1: ActorHarness): number {
   let accepted = 0;
   while (accepted < 1_000 && s1.proposes(1) !== undefined) accepted++;
   return accepted;
@@ -54,7 +54,7 @@ describe('a leader with too many uncommitted bytes', () => {
     s1.clock.settle();
     expect(s1.refusal(1)).toBeDefined();
     const { term } = s1.status;
-    s1.hears(appended({ term, match: 3 }));
+    s1.receives(appended({ term, match: 3 }));
     expect(s1.refusal(1)).toBeUndefined();
   });
 
@@ -93,7 +93,7 @@ describe('a leader with too many uncommitted bytes', () => {
     s1.proposes(...bytes(150));
     s1.clock.settle();
     // S2 leads, and has that entry too
-    s1.hears(appendEntries({ term: 3, prevIndex: 3, prevTerm: 2 }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 3, prevTerm: 2 }));
     s1.asLeader();
     expect(s1.status).toMatchObject({ role: 'leader', commitIndex: 2 });
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
@@ -114,7 +114,7 @@ describe('a leader with too many uncommitted bytes', () => {
         else if (step === 'elect' && role !== 'leader') s1.asLeader();
         else if (step === 'lose') {
           const prevTerm = s1.log.termAt(lastIndex)!;
-          s1.hears(appendEntries({ term: term + 1, prevIndex: lastIndex, prevTerm }));
+          s1.receives(appendEntries({ term: term + 1, prevIndex: lastIndex, prevTerm }));
         }
       }
       if (s1.status.role !== 'leader') s1.asLeader();
@@ -128,13 +128,13 @@ describe('a leader with too many uncommitted bytes', () => {
 
 describe('a leader whose disk is full', () => {
   it('rejects commands, polls for free space, and recovers', () => {
-    const s1 = new ActorStage({ voters: ['S1'] }).asServing();
-    s1.store.tellRoom(false);
+    const s1 = new ActorHarness({ voters: ['S1'] }).asServing();
+    s1.store.reportFreeSpace(false);
     expect(s1.refusal(1)).toMatchObject({ refusal: 'RAFT_OVERLOADED' });
     expect(s1.refusal(1)!.reason).toContain('full');
     expect(s1.status.disk).toBe('full');
     s1.clock.advance(1_000);
-    expect(s1.store.searches).toBe(1);
+    expect(s1.store.freeSpaceChecks).toBe(1);
     expect(s1.status.disk).toBe('ok');
     expect(s1.refusal(1)).toBeUndefined();
     expect(s1.eventsOf('diskChanged').map(({ disk }) => disk)).toEqual(['full', 'ok']);
@@ -142,19 +142,19 @@ describe('a leader whose disk is full', () => {
 
   it('starts a leadership transfer on its next heartbeat', () => {
     const s1 = serving();
-    s1.store.tellRoom(false);
+    s1.store.reportFreeSpace(false);
     s1.clock.advance(50);
     expect(s1.eventsOf('transferStarted')).toEqual([{ type: 'transferStarted', to: 'S2' }]);
     expect(s1.sentOf('TimeoutNowRequest').length).toBeGreaterThan(0);
   });
 
   it('does not campaign until it has free space', () => {
-    const s1 = new ActorStage().asFollower();
-    s1.store.tellRoom(false);
+    const s1 = new ActorHarness().asFollower();
+    s1.store.reportFreeSpace(false);
     s1.store.findRoom = () => {};
     s1.clock.advance(5_000);
     expect(s1.status).toMatchObject({ role: 'follower', term: 1 });
-    s1.store.tellRoom(true);
+    s1.store.reportFreeSpace(true);
     s1.clock.advance(500);
     expect(s1.status.role).toBe('preCandidate');
   });
@@ -170,7 +170,7 @@ describe('a leader whose disk hangs', () => {
     keepQuorumFor(s1, 150);
     expect(s1.status.disk).toBe('stalled');
     expect(s1.eventsOf('transferStarted')).toHaveLength(1);
-    s1.store.answer();
+    s1.store.resumeWrites();
     expect(s1.status.disk).toBe('ok');
     expect(s1.eventsOf('diskChanged').map(({ disk }) => disk)).toEqual(['stalled', 'ok']);
   });
@@ -200,14 +200,14 @@ describe('a leader that transfers leadership', () => {
     expect(s1.sentOf('TimeoutNowRequest')).toEqual([]);
     s1.isReplicated();
     expect(s1.sentOf('TimeoutNowRequest')).toHaveLength(1);
-    s1.hears(requestVote({ term: 3, isTransfer: true }));
+    s1.receives(requestVote({ term: 3, isTransfer: true }));
     expect(s1.eventsOf('leadershipLost')).toMatchObject([{ reason: 'newerTerm' }]);
     expect(s1.eventsOf('transferAborted')).toEqual([]);
     expect(s1.sentOf('RequestVoteResponse')).toMatchObject([{ voteGranted: true, term: 3 }]);
   });
 
   it('returns the reason if the transfer cannot start', () => {
-    const s1 = new ActorStage().asFollower();
+    const s1 = new ActorHarness().asFollower();
     expect(s1.actor.transferLeadership('S2')).toContain('does not lead');
     s1.asLeader(); // its no-op is not committed
     expect(s1.actor.transferLeadership('S2')).toContain('only just elected');
@@ -215,7 +215,7 @@ describe('a leader that transfers leadership', () => {
     for (const invalidTarget of ['S1', 'S9']) {
       expect(s1.actor.transferLeadership(invalidTarget)).toContain(invalidTarget);
     }
-    const alone = new ActorStage({ voters: ['S1'] }).asServing();
+    const alone = new ActorHarness({ voters: ['S1'] }).asServing();
     expect(alone.actor.transferLeadership(undefined)).toContain('no voter');
     expect(s1.eventsOf('transferStarted')).toEqual([]);
   });
@@ -248,14 +248,14 @@ describe('a leader without responses', () => {
 
 describe('a server’s observers', () => {
   it('learn of a process pause and its duration', () => {
-    const s1 = new ActorStage().asFollower();
+    const s1 = new ActorHarness().asFollower();
     s1.clock.stall(5_200);
     s1.clock.wake();
     expect(s1.eventsOf('stalled')).toEqual([{ type: 'stalled', ms: 5_000 }]);
   });
 
   it('learn when and why an election starts, and when it is won', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     expect(s1.events).toEqual([
       { type: 'electionStarted', term: 2, reason: 'leaderSilent' },
       { type: 'electionWon', term: 2 },
@@ -263,7 +263,7 @@ describe('a server’s observers', () => {
   });
 
   it('see the number of open sessions in the status', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     s1.actor.propose(proposal('openSession'), () => {});
     s1.clock.settle();
     s1.isReplicated();

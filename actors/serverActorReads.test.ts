@@ -1,13 +1,17 @@
 /** Tests linearizable reads at a server actor (§8, thesis §6.4), and how they advance log time. */
 import { describe, expect, it } from 'vitest';
-import { type ActorGiven, ActorStage, stateMachineOf } from '../properties/support/actorStage.js';
+import {
+  ActorHarness,
+  type ActorHarnessOptions,
+  stateMachineOf,
+} from '../properties/support/actorStage.js';
 import { appendEntries, appended, conflicted } from '../properties/support/script.js';
 
 /**
  * Returns a leader whose state machine has a timer at `dueMs`. A tick fires it; a command resets
  * it.
  */
-function leaderWithTimer(dueMs: number | undefined, options: ActorGiven = {}) {
+function leaderWithTimer(dueMs: number | undefined, options: ActorHarnessOptions = {}) {
   const due: { ms: number | undefined } = { ms: dueMs };
   const ticks: number[] = [];
   const stateMachine = stateMachineOf({
@@ -20,7 +24,7 @@ function leaderWithTimer(dueMs: number | undefined, options: ActorGiven = {}) {
       if (due.ms !== undefined && due.ms <= at) due.ms = undefined;
     },
   });
-  const s1 = new ActorStage({ stateMachine, ...options }).asServing();
+  const s1 = new ActorHarness({ stateMachine, ...options }).asServing();
   const tickEntries = () => s1.log.slice(1, 100).filter(({ kind }) => kind === 'tick');
   /** Advances time while S2 acknowledges everything. */
   const serveFor = (ms: number) => {
@@ -34,63 +38,63 @@ function leaderWithTimer(dueMs: number | undefined, options: ActorGiven = {}) {
 
 describe('a read', () => {
   it('fails on a follower', () => {
-    expect(new ActorStage().asFollower().reads()).toEqual(['server S1 does not lead']);
+    expect(new ActorHarness().asFollower().reads()).toEqual(['server S1 does not lead']);
   });
 
   it('is served once a majority acknowledges a round that started after it', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const outcome = s1.reads();
-    s1.hears(appended({ term: 2, match: 2, round: s1.round })); // responds to an earlier round
+    s1.receives(appended({ term: 2, match: 2, round: s1.round })); // responds to an earlier round
     expect(outcome).toEqual([]);
-    s1.hears(appended({ term: 2, match: 2, round: s1.round }));
+    s1.receives(appended({ term: 2, match: 2, round: s1.round }));
     expect(outcome).toEqual(['ok']);
   });
 
   it('shares its round with the other reads of its tick', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const outcomes = [s1.reads(), s1.reads(), s1.reads()];
     s1.clock.settle();
     expect(s1.round).toBe(1);
-    s1.hears(appended({ term: 2, match: 2, round: 1 }));
+    s1.receives(appended({ term: 2, match: 2, round: 1 }));
     expect(outcomes).toEqual([['ok'], ['ok'], ['ok']]);
   });
 
   it('waits for the next round if one is in flight', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const first = s1.reads();
     s1.clock.settle();
     const second = s1.reads();
-    s1.hears(appended({ term: 2, match: 2, round: 1 }));
+    s1.receives(appended({ term: 2, match: 2, round: 1 }));
     expect([first, second, s1.round]).toEqual([['ok'], [], 2]);
-    s1.hears(appended({ term: 2, match: 2, round: 2 }));
+    s1.receives(appended({ term: 2, match: 2, round: 2 }));
     expect(second).toEqual(['ok']);
   });
 
   it('needs no round on a single server', () => {
-    const s1 = new ActorStage({ voters: ['S1'] }).asServing();
+    const s1 = new ActorHarness({ voters: ['S1'] }).asServing();
     const outcome = s1.reads();
     s1.clock.settle();
     expect(outcome).toEqual(['ok']);
   });
 
   it('waits for the no-op, so that it sees earlier leaders’ commits (§8)', () => {
-    const s1 = new ActorStage().asLeader();
+    const s1 = new ActorHarness().asLeader();
     const outcome = s1.reads();
     s1.clock.settle();
     const { term } = s1.status;
-    s1.hears(appended({ term, match: 1, round: s1.round }));
+    s1.receives(appended({ term, match: 1, round: s1.round }));
     expect(outcome).toEqual([]);
-    s1.hears(appended({ term, match: 2, round: s1.round }));
+    s1.receives(appended({ term, match: 2, round: s1.round }));
     expect(s1.status.lastApplied).toBe(2);
     expect(outcome).toEqual(['ok']);
   });
 
   it('fails if the leader is deposed before the round is confirmed', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const outcomes = [s1.reads()];
     s1.clock.settle();
     outcomes.push(s1.reads());
-    s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2 }));
     expect(outcomes).toEqual([
       ['server S1 is no longer the leader'],
       ['server S1 is no longer the leader'],
@@ -98,19 +102,19 @@ describe('a read', () => {
   });
 
   it('fails if the leader is deposed before its no-op commits', () => {
-    const s1 = new ActorStage().asLeader();
+    const s1 = new ActorHarness().asLeader();
     const outcome = s1.reads();
     s1.clock.settle();
     const { term } = s1.status;
     const rejection = { prevIndex: 1, conflictTerm: 0, conflictIndex: 1, round: s1.round };
-    s1.hears(conflicted({ term, ...rejection })); // a rejection acknowledges no entries
+    s1.receives(conflicted({ term, ...rejection })); // a rejection acknowledges no entries
     expect(outcome).toEqual([]);
-    s1.hears(appendEntries({ term: term + 1 }));
+    s1.receives(appendEntries({ term: term + 1 }));
     expect(outcome).toEqual(['server S1 is no longer the leader']);
   });
 
   it('waits for the remaining apply slices', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     for (let i = 0; i < 5_000; i++) s1.proposes(1);
     s1.clock.settle();
     const { term, lastIndex } = s1.status;
@@ -118,7 +122,7 @@ describe('a read', () => {
     s1.clock.settle();
     const seen: number[] = [];
     s1.actor.read(() => seen.push(s1.status.lastApplied));
-    s1.hears(appended({ term, match: lastIndex, round: s1.round }));
+    s1.receives(appended({ term, match: lastIndex, round: s1.round }));
     expect(outcome).toEqual(['ok']);
     s1.isReplicated();
     expect(seen).toEqual([lastIndex]);
@@ -134,7 +138,7 @@ describe('log time', () => {
     s1.clock.stall(2_000);
     const outcome = s1.reads();
     s1.clock.settle();
-    s1.hears(appended({ term: 2, match: 3, round: s1.round }));
+    s1.receives(appended({ term: 2, match: 3, round: s1.round }));
     expect(outcome).toEqual([]);
     expect(tickEntries()).toMatchObject([{ index: 4, stampMs: s1.clock.wallMs() }]);
     const before = ticks.length;
@@ -157,8 +161,8 @@ describe('log time', () => {
     const { s1 } = leaderWithTimer(100);
     const outcome = s1.reads();
     s1.clock.settle();
-    s1.hears(appended({ term: 2, match: 2, round: s1.round }));
-    s1.hears(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2, terms: [3, 3], commit: 4 }));
+    s1.receives(appended({ term: 2, match: 2, round: s1.round }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 2, prevTerm: 2, terms: [3, 3], commit: 4 }));
     expect(outcome).toEqual(['the leader changed during the read']);
   });
 
@@ -217,7 +221,7 @@ describe('log time', () => {
     s1.clock.settle();
     s1.isReplicated();
     for (let elapsedMs = 0; elapsedMs < 3_000; elapsedMs += 50) {
-      s1.hears(appendEntries({ term: 3, prevIndex: 3, prevTerm: 2 }));
+      s1.receives(appendEntries({ term: 3, prevIndex: 3, prevTerm: 2 }));
       s1.clock.advance(50);
     }
     expect(s1.status.role).toBe('follower');
@@ -232,7 +236,7 @@ describe('log time', () => {
         return 1_000;
       },
     });
-    const s1 = new ActorStage({ stateMachine }).asServing();
+    const s1 = new ActorHarness({ stateMachine }).asServing();
     isBroken = true;
     for (let elapsedMs = 0; elapsedMs < 2_000 && s1.status.role !== 'stopped'; elapsedMs += 50) {
       s1.clock.advance(50);

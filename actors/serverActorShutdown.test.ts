@@ -2,12 +2,12 @@
 import type { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { InvariantBroken } from '../machines/invariant.js';
-import { ActorStage, stateMachineOf } from '../properties/support/actorStage.js';
+import { ActorHarness, stateMachineOf } from '../properties/support/actorStage.js';
 import { appendEntries, requestVote } from '../properties/support/script.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 
 /** Stops the server, and counts the calls of its stop callback. */
-function stop(s1: ActorStage): { count: number } {
+function stop(s1: ActorHarness): { count: number } {
   const stops = { count: 0 };
   s1.actor.stop(() => stops.count++);
   return stops;
@@ -18,7 +18,7 @@ function isObserved(stream: unknown): boolean {
 }
 
 /** Returns a leader with pending reads and proposals at every stage. */
-function busyLeader(stage = new ActorStage()) {
+function busyLeader(stage = new ActorHarness()) {
   const s1 = stage.asServing();
   const reads = [s1.reads()];
   s1.clock.settle();
@@ -31,7 +31,7 @@ function busyLeader(stage = new ActorStage()) {
 
 describe('a stopped server', () => {
   it('leaves no timer, closes its store once, and calls back', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const stops = stop(s1);
     s1.clock.settle();
     expect(stops.count).toBe(1);
@@ -41,21 +41,21 @@ describe('a stopped server', () => {
 
   it('cancels the timer for a future tick', () => {
     const stateMachine = stateMachineOf({ dueMs: () => 1e9 });
-    const s1 = new ActorStage({ stateMachine }).asServing();
+    const s1 = new ActorHarness({ stateMachine }).asServing();
     stop(s1);
     expect(s1.clock.timers).toBe(0);
   });
 
   it('starts no timer if its store reports a full disk while closing', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     stop(s1);
-    s1.store.tellRoom(false);
+    s1.store.reportFreeSpace(false);
     expect([s1.clock.timers, s1.eventsOf('diskChanged')]).toEqual([0, []]);
   });
 
   it('unsubscribes from its transport', () => {
     const transport = memoryNetwork({ defer: (run) => run() }).transport('S1');
-    const s1 = new ActorStage({ voters: ['S1'], transport }).asServing();
+    const s1 = new ActorHarness({ voters: ['S1'], transport }).asServing();
     const hasSubscribers = () =>
       [transport.messages$, transport.notices$].map((item) => isObserved(item));
     expect(hasSubscribers()).toEqual([true, true]);
@@ -64,7 +64,7 @@ describe('a stopped server', () => {
   });
 
   it('calls back once for each repeated stop', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const stops = [stop(s1), stop(s1)];
     s1.clock.settle();
     stops.push(stop(s1));
@@ -87,19 +87,19 @@ describe('a stopped server', () => {
   });
 
   it('accepts no more requests or messages', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     stop(s1);
     expect(s1.proposes(1)).toBeUndefined();
     expect(s1.reads()).toEqual(['server S1 does not lead']);
     const { term } = s1.status;
-    s1.hears(requestVote({ term: 99 }));
+    s1.receives(requestVote({ term: 99 }));
     s1.clock.advance(5_000);
     expect(s1.status.term).toBe(term);
     expect(s1.clock.timers).toBe(0);
   });
 
   it('leaves no timer if it was stopped during an apply', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     s1.actor.applied$.subscribe(() => stop(s1));
     s1.proposes(1);
     s1.clock.settle();
@@ -109,7 +109,7 @@ describe('a stopped server', () => {
   });
 
   it('completes its streams', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const ended: string[] = [];
     const onComplete = (name: string) => ({ complete: () => void ended.push(name) });
     s1.actor.steps$.subscribe(onComplete('steps$'));
@@ -121,7 +121,7 @@ describe('a stopped server', () => {
   });
 
   it('cannot be started afterwards', () => {
-    const s1 = new ActorStage().founded();
+    const s1 = new ActorHarness().bootstrapped();
     const stops = stop(s1);
     s1.clock.settle();
     expect(stops.count).toBe(1);
@@ -131,7 +131,7 @@ describe('a stopped server', () => {
   });
 
   it('aborts a startup in progress', () => {
-    const s1 = new ActorStage().founded();
+    const s1 = new ActorHarness().bootstrapped();
     s1.actor.start((error) => s1.started.push(error));
     const stops = stop(s1);
     s1.clock.settle();
@@ -157,8 +157,8 @@ describe('a server whose store fails', () => {
   });
 
   it('sends no more messages, even those that waited for a write', () => {
-    const s1 = new ActorStage().asFollower();
-    s1.tell(requestVote({ term: 2 }));
+    const s1 = new ActorHarness().asFollower();
+    s1.sendToActor(requestVote({ term: 2 }));
     s1.clock.turn();
     s1.store.fail('the disk failed');
     s1.clock.settle();
@@ -166,7 +166,7 @@ describe('a server whose store fails', () => {
   });
 
   it('can still be stopped', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     s1.store.fail('the disk failed');
     const stops = stop(s1);
     s1.clock.settle();
@@ -175,15 +175,15 @@ describe('a server whose store fails', () => {
   });
 
   it('leaves no timer if the failure is synchronous', () => {
-    const s1 = new ActorStage().asFollower();
+    const s1 = new ActorHarness().asFollower();
     s1.store.append = () => s1.store.fail('the disk failed');
-    s1.hears(requestVote({ term: 2 }));
+    s1.receives(requestVote({ term: 2 }));
     expect(s1.failures).toEqual([new Error('the disk failed')]);
     expect([s1.clock.timers, s1.sent.length]).toEqual([0, 0]);
   });
 
   it('emits the error before its streams complete', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const emitted: string[] = [];
     s1.actor.events$.subscribe({
       next: (event) => emitted.push(event.type === 'failed' ? event.error.message : event.type),
@@ -197,9 +197,9 @@ describe('a server whose store fails', () => {
 
 describe('a server that detects a violated invariant', () => {
   it('stops instead of overwriting a committed entry', () => {
-    const s1 = new ActorStage().asServing();
+    const s1 = new ActorHarness().asServing();
     const written = s1.store.writes.length;
-    s1.hears(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms: [3] }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 1, prevTerm: 1, terms: [3] }));
     expect(s1.failures).toHaveLength(1);
     expect(s1.failures[0]).toBeInstanceOf(InvariantBroken);
     expect(s1.failures[0]).toMatchObject({ law: 'Leader Completeness' });
@@ -209,7 +209,7 @@ describe('a server that detects a violated invariant', () => {
   });
 
   it('stops on an error in a later apply slice', () => {
-    const s1 = new ActorStage({
+    const s1 = new ActorHarness({
       stateMachine: stateMachineOf({
         tick(at) {
           if (at > 5_000) throw new Error('no such time');
@@ -219,7 +219,9 @@ describe('a server that detects a violated invariant', () => {
     const terms = Array<number>(6_000).fill(2);
     const entries = appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, terms }).entries;
     const noOps = entries.map((item) => ({ ...item, kind: 'noOp' as const }));
-    s1.hears(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, entries: noOps, commit: 6_000 }));
+    s1.receives(
+      appendEntries({ term: 2, prevIndex: 1, prevTerm: 1, entries: noOps, commit: 6_000 }),
+    );
     expect(s1.failures).toEqual([new Error('no such time')]);
     expect(s1.clock.timers).toBe(0);
   });

@@ -1,14 +1,14 @@
 /** Tests how a server actor takes snapshots and starts from them (§7). */
 import { describe, expect, it } from 'vitest';
 import type { LogBase } from '../machines/log.js';
-import { ActorStage, listStage, listStateMachine } from '../properties/support/actorStage.js';
+import { ActorHarness, listHarness, listStateMachine } from '../properties/support/actorStage.js';
 
 /**
  * Returns a leader that takes a snapshot every `entries` entries, and keeps no trailing entries.
  */
 function snapshottingLeader(entries: number) {
   const settings = { snapshotAfterEntries: entries, trailingEntriesMax: 0 };
-  const { s1, state } = listStage({ settings });
+  const { s1, state } = listHarness({ settings });
   s1.asServing();
   /** Proposes and commits one command per byte. */
   const commit = (...bytes: readonly number[]) => {
@@ -36,7 +36,7 @@ describe('a server that takes snapshots', () => {
 
   it('keeps trailing entries for slow followers', () => {
     const settings = { snapshotAfterEntries: 10, trailingEntriesMax: 4 };
-    const { s1 } = listStage({ settings });
+    const { s1 } = listHarness({ settings });
     s1.asServing();
     for (let byte = 0; byte < 8; byte++) s1.proposes(byte);
     s1.clock.settle();
@@ -55,7 +55,7 @@ describe('a server that takes snapshots', () => {
     expect(s1.actor.takeSnapshot()).toBeUndefined();
     s1.actor.stop(() => {});
     expect(s1.actor.takeSnapshot()).toContain('does not run');
-    expect(listStage().s1.actor.takeSnapshot()).toContain('does not run');
+    expect(listHarness().s1.actor.takeSnapshot()).toContain('does not run');
   });
 
   it('keeps running if writing one fails', () => {
@@ -72,7 +72,7 @@ describe('a server that takes snapshots', () => {
     const snapshot = () => {
       throw new Error('out of order');
     };
-    const s1 = new ActorStage({ stateMachine: { ...stateMachine, snapshot } }).asServing();
+    const s1 = new ActorHarness({ stateMachine: { ...stateMachine, snapshot } }).asServing();
     s1.actor.takeSnapshot();
     s1.clock.settle();
     expect(s1.failures).toEqual([new Error('out of order')]);
@@ -86,7 +86,7 @@ describe('a starting server', () => {
     commit(9, 10);
     before.actor.stop(() => {});
     before.clock.settle();
-    const { s1, state } = listStage({ store: before.store, clock: before.clock });
+    const { s1, state } = listHarness({ store: before.store, clock: before.clock });
     s1.starts();
     expect(s1.started).toEqual([undefined]);
     expect(s1.status).toMatchObject({ lastApplied: 10, commitIndex: 10, lastIndex: 12 });
@@ -98,10 +98,10 @@ describe('a starting server', () => {
   });
 
   it('fails cleanly on an unreadable snapshot', () => {
-    const { s1: before } = listStage();
-    before.founded();
+    const { s1: before } = listHarness();
+    before.bootstrapped();
     before.store.putSnapshot(base, [Uint8Array.of(1, 2, 3)], () => before.clock.settle());
-    const { s1 } = listStage({ store: before.store, clock: before.clock });
+    const { s1 } = listHarness({ store: before.store, clock: before.clock });
     s1.starts();
     expect(s1.started).toMatchObject([{ code: 'RAFT_STORE_DAMAGED' }]);
     expect([s1.store.closed, s1.store.openSnapshots, s1.clock.timers]).toEqual([1, 0, 0]);
@@ -114,7 +114,7 @@ describe('a starting server', () => {
     before.actor.stop(() => {});
     before.clock.settle();
     for (let turns = 0; turns < 4; turns++) {
-      const { s1 } = listStage({ store: before.store, clock: before.clock });
+      const { s1 } = listHarness({ store: before.store, clock: before.clock });
       const callbacks: string[] = [];
       s1.actor.start((error) => callbacks.push(error === undefined ? 'started' : error.message));
       for (let turn = 0; turn < turns; turn++) s1.clock.turn();

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeConfiguration } from '../machines/configuration.js';
 import type { LogBase } from '../machines/log.js';
 import type { InstallSnapshotRequest } from '../machines/messages.js';
-import { type ActorStage, listStage } from '../properties/support/actorStage.js';
+import { type ActorHarness, listHarness } from '../properties/support/actorStage.js';
 import { appendEntries } from '../properties/support/script.js';
 import { firstEntry } from './founding.js';
 import { encodeSnapshot } from './snapshots/snapshotFormat.js';
@@ -26,13 +26,13 @@ function firstChunk(
   return { type, from: 'S2', atMs: 0, term, base, offset: 0, bytes, isLast, sentMs: 7 };
 }
 
-const installed = (s1: ActorStage) =>
+const installed = (s1: ActorHarness) =>
   s1.eventsOf('snapshotInstalled').map(({ index }) => [index, s1.status.lastApplied]);
 
 describe('a server that is elected while it receives a snapshot', () => {
   it('abandons the snapshot', () => {
-    const { s1, state } = listStage();
-    s1.asFollower().hears(firstChunk(50, [7], { size: 40 }));
+    const { s1, state } = listHarness();
+    s1.asFollower().receives(firstChunk(50, [7], { size: 40 }));
     expect(s1.store.openSnapshots).toBe(1);
     s1.asLeader();
     expect(s1.status.role).toBe('leader');
@@ -41,10 +41,10 @@ describe('a server that is elected while it receives a snapshot', () => {
   });
 
   it('receives a new snapshot from the start after it steps down', () => {
-    const { s1, state } = listStage();
-    s1.asFollower().hears(firstChunk(50, [7], { size: 40 }));
-    s1.asLeader().hears(appendEntries({ term: 9 }));
-    s1.hears(firstChunk(50, [8, 9], { term: 9 }));
+    const { s1, state } = listHarness();
+    s1.asFollower().receives(firstChunk(50, [7], { size: 40 }));
+    s1.asLeader().receives(appendEntries({ term: 9 }));
+    s1.receives(firstChunk(50, [8, 9], { term: 9 }));
     expect([state, s1.store.openSnapshots]).toEqual([[8, 9], 0]);
     expect(s1.status).toMatchObject({ role: 'follower', lastApplied: 50, snapshotIndex: 50 });
   });
@@ -52,10 +52,10 @@ describe('a server that is elected while it receives a snapshot', () => {
 
 describe('a server that has received a snapshot', () => {
   it('emits snapshotInstalled only after its state is restored', () => {
-    const { s1, state } = listStage();
+    const { s1, state } = listHarness();
     s1.asFollower();
     const largeState = Array<number>(600_000).fill(7); // several chunks, one read per tick
-    s1.tell(firstChunk(50, largeState, { size: 1_000_000 }));
+    s1.sendToActor(firstChunk(50, largeState, { size: 1_000_000 }));
     let sawStoredBeforeRestore = false;
     for (let turns = 0; turns < 50 && installed(s1).length === 0; turns++) {
       s1.clock.turn();
@@ -67,7 +67,7 @@ describe('a server that has received a snapshot', () => {
   });
 
   it('restores a newer snapshot if the first was deleted before it could be opened', () => {
-    const { s1, state } = listStage();
+    const { s1, state } = listHarness();
     s1.asFollower();
     const open = s1.store.openSnapshot;
     const openedIndexes: number[] = [];
@@ -76,21 +76,21 @@ describe('a server that has received a snapshot', () => {
       if (base.index === 60) return open(base, done);
       s1.clock.schedule(10, () => done(new Error('there is no snapshot 50'), undefined as never));
     };
-    s1.hears(firstChunk(50, [7]));
-    s1.hears(firstChunk(60, [7, 8]));
+    s1.receives(firstChunk(50, [7]));
+    s1.receives(firstChunk(60, [7, 8]));
     expect([openedIndexes, state]).toEqual([[50], []]);
     s1.clock.advance(10);
     expect([openedIndexes, state, s1.failures]).toEqual([[50, 60], [7, 8], []]);
     expect(installed(s1)).toEqual([[60, 60]]);
-    s1.hears(appendEntries({ term: 3, prevIndex: 60, prevTerm: 2, terms: [3], commit: 61 }));
+    s1.receives(appendEntries({ term: 3, prevIndex: 60, prevTerm: 2, terms: [3], commit: 61 }));
     expect(state).toEqual([7, 8, 61]);
   });
 
   it('stops if it cannot open its only snapshot', () => {
-    const { s1 } = listStage();
+    const { s1 } = listHarness();
     s1.asFollower();
     s1.store.failing.add('openSnapshot');
-    s1.hears(firstChunk(50, [7]));
+    s1.receives(firstChunk(50, [7]));
     expect(s1.failures).toMatchObject([{ message: 'openSnapshot failed' }]);
     expect([s1.status.role, installed(s1)]).toEqual(['stopped', []]);
   });

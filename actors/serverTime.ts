@@ -6,8 +6,8 @@ import type { ServerEvent } from '../machines/context.js';
 import type { RaftEvent } from './observing/raftEvents.js';
 import type { Random } from './random.js';
 import type { Clock } from './time/clock.js';
-import { HeardTime } from './time/heardTime.js';
-import { PaceMeter } from './time/paceMeter.js';
+import { ClusterTime } from './time/heardTime.js';
+import { DelayMeter } from './time/paceMeter.js';
 import { type SteadyClock, steadyClock } from './time/steadyClock.js';
 import { Timers } from './time/timers.js';
 
@@ -24,8 +24,8 @@ export interface ServerTimeOptions {
 
 export interface ServerTime {
   readonly clock: SteadyClock;
-  readonly clusterTime: HeardTime;
-  readonly pace: PaceMeter;
+  readonly clusterTime: ClusterTime;
+  readonly pace: DelayMeter;
   readonly timers: Timers;
 }
 
@@ -34,16 +34,16 @@ export function createServerTime(options: ServerTimeOptions): ServerTime {
   const clock = steadyClock(options.clock, options.jumpMaxMs, (ms) =>
     tell({ type: 'clockJumped', ms }),
   );
-  const pace = new PaceMeter(
+  const pace = new DelayMeter(
     (measured) => post({ type: 'paceMeasured', ...measured, atMs: clock.monotonicMs() }),
     () => clock.crowd?.() ?? 0,
   );
   const timers = new Timers(clock, random, {
     fire: (timer) => post({ type: `timer.${timer}`, atMs: clock.monotonicMs() }),
     overdue: () => post({ type: 'heartbeatOverdue', atMs: clock.monotonicMs() }),
-    woke: (lateMs) => pace.woke(lateMs),
+    woke: (lateMs) => pace.recordTimerDelay(lateMs),
     late: (ms) => tell({ type: 'stalled', ms: Math.round(ms) }),
   });
-  const clusterTime = new HeardTime(clock, lastStampMs, (ms) => tell({ type: 'clockApart', ms }));
+  const clusterTime = new ClusterTime(clock, lastStampMs, (ms) => tell({ type: 'clockApart', ms }));
   return { clock, clusterTime, pace, timers };
 }

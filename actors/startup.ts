@@ -63,7 +63,7 @@ export class Startup {
   #restore(recovered: Recovered, done: StartCallback): void {
     const { store, snapshots, isStopped } = this.#options;
     if (recovered.snapshot === undefined) return this.#open(recovered, noSnapshot, done);
-    snapshots.restoreFirst(recovered.snapshot, (error, snapshot) => {
+    snapshots.restoreAtStartup(recovered.snapshot, (error, snapshot) => {
       if (isStopped()) return done(this.#stoppedError());
       if (error !== undefined) return store.close(() => done(error));
       this.#open(recovered, snapshot!, done);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { isEncoding, likelyEncoding, markedEncoding } from './textEncoding.js';
+import { bomEncoding, isEncoding, likelyEncoding } from './textEncoding.js';
 
 describe('the encoding of a text', () => {
   it.each([
@@ -10,7 +10,7 @@ describe('the encoding of a text', () => {
     [undefined, [0xef, 0xbb]],
     [undefined, []],
   ])('is %s according to its BOM', (encoding, bytes) => {
-    expect(markedEncoding(Uint8Array.from(bytes))).toBe(encoding);
+    expect(bomEncoding(Uint8Array.from(bytes))).toBe(encoding);
   });
 
   it.each([

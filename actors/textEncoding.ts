@@ -1,27 +1,27 @@
 /** Detects a text file's encoding from its byte order mark (BOM), which Windows tools write. */
 
 /** An encoding that has a BOM, by its `TextDecoder` label. */
-export type MarkedEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
+export type BomEncoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
-const byteOrderMarks: readonly (readonly [MarkedEncoding, readonly number[]])[] = [
+const byteOrderMarks: readonly (readonly [BomEncoding, readonly number[]])[] = [
   ['utf-8', [0xef, 0xbb, 0xbf]],
   ['utf-16le', [0xff, 0xfe]],
   ['utf-16be', [0xfe, 0xff]],
 ];
 
 /** Returns the encoding indicated by a leading BOM, or undefined if there is none. */
-export function markedEncoding(bytes: Uint8Array): MarkedEncoding | undefined {
+export function bomEncoding(bytes: Uint8Array): BomEncoding | undefined {
   return byteOrderMarks.find(([, mark]) =>
     mark.every((byte, offset) => bytes[offset] === byte),
   )?.[0];
 }
 
 /** Like `bomEncoding`, but also detects UTF-16 by a null among the first two bytes. */
-export function likelyEncoding(bytes: Uint8Array): MarkedEncoding | undefined {
+export function likelyEncoding(bytes: Uint8Array): BomEncoding | undefined {
   const [first, second] = bytes;
   if (bytes.length >= 2 && first !== 0 && second === 0) return 'utf-16le';
   if (bytes.length >= 2 && first === 0 && second !== 0) return 'utf-16be';
-  return markedEncoding(bytes);
+  return bomEncoding(bytes);
 }
 
 /** Whether `TextDecoder` supports this encoding label. Undefined means UTF-8. */

@@ -30,7 +30,7 @@ export function subscribeToTransport(options: TransportInputOptions): readonly S
     post(message);
     if (message.type !== 'AppendEntriesRequest') return;
     const { leaderId, currentTerm } = context() ?? {};
-    if (message.from === leaderId && message.term === currentTerm) heard.heardLeader(message);
+    if (message.from === leaderId && message.term === currentTerm) heard.onAppendEntries(message);
   };
   const subscribeToSignal = (
     type: 'pieceArrived' | 'connectionEnded',
@@ -48,7 +48,7 @@ export function subscribeToTransport(options: TransportInputOptions): readonly S
     ...subscribeToSignal('connectionEnded', transport.endings$),
     transport.notices$.subscribe((notice) => {
       if (notice.type === 'removed') options.onRemoved();
-      else if (notice.type === 'toldTime') heard.heardServer(notice.serverId, notice.wallMs);
+      else if (notice.type === 'toldTime') heard.onPeerTime(notice.serverId, notice.wallMs);
       else if (notice.type === 'metStore') options.onStoreId(notice.serverId, notice.storeId);
     }),
   ];

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { TurnSlices } from './turnSlices.js';
+import { TimeSlicer } from './turnSlices.js';
 
 /** Returns a slicer with a manual clock, and tasks of a given size and duration. */
 function startSlices() {
   const deferred: (() => void)[] = [];
   let nowMs = 0;
   const clock = { monotonicMs: () => nowMs, defer: (run: () => void) => void deferred.push(run) };
-  const slices = new TurnSlices(clock);
+  const slices = new TimeSlicer(clock);
   const completed: number[] = [];
   const submit = (taskId: number, bytes: number, ms: number) =>
     slices.run(() => {

@@ -10,7 +10,7 @@ const largeBytesMin = 64 * 1024;
 /** Time budget per tick, in ms. */
 const sliceMsMax = 5;
 
-export class TurnSlices {
+export class TimeSlicer {
   readonly #clock: Pick<Clock, 'defer' | 'monotonicMs'>;
   /** When this tick's first large response was built, in monotonic ms. */
   #sliceStartMs: number | undefined;

@@ -13,7 +13,7 @@ import type { StartOptions } from './cluster/startCluster.js';
 import type { StatusOptions } from './cluster/status.js';
 import type { TransferOptions } from './cluster/transfer.js';
 import type { DiagramOptions } from './diagram/diagram.js';
-import type { MapReduceOrder } from './mapReduce/mapReduceOrders.js';
+import type { MapReduceInvocation } from './mapReduce/mapReduceOrders.js';
 import type { CheckOptions } from './simulator/check.js';
 import type { ExploreOptions } from './simulator/explore.js';
 import type { MergeOptions } from './simulator/merge.js';
@@ -40,6 +40,6 @@ export interface Actions {
   merge(files: readonly string[], options: MergeOptions): Promise<void>;
   check(file: string, options: CheckOptions): Promise<void>;
   explore(options: ExploreOptions): Promise<void>;
-  mapreduce(command: MapReduceOrder): Promise<void>;
+  mapreduce(command: MapReduceInvocation): Promise<void>;
   diagram(machine: string, options: DiagramOptions): Promise<void>;
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { patienceMs } from '../properties/support/eventually.js';
+import { hangTimeoutMs } from '../properties/support/eventually.js';
 import { ManagedProcess } from './managedProcess.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -31,12 +31,12 @@ export class CommandRun extends ManagedProcess {
 
   /** Waits until stdout matches `pattern`, and returns the match. */
   printed(pattern: RegExp): Promise<RegExpExecArray> {
-    return this.waitForOutput(pattern, patienceMs);
+    return this.waitForOutput(pattern, hangTimeoutMs);
   }
 }
 
 /** Runs commands in a temporary folder. `remove` kills them all and deletes the folder. */
-export class Workplace {
+export class TempWorkspace {
   readonly folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
   readonly #runs: CommandRun[] = [];
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { BadInput } from '../sim/format/parseJson.js';
-import { inputName, inputText, understood } from './inputFile.js';
+import { inputName, inputText, parseInput } from './inputFile.js';
 
 let folder = '';
 beforeEach(() => {
@@ -58,14 +58,14 @@ describe('a parse error', () => {
     const bad = () => {
       throw new BadInput('f: bad');
     };
-    expect(() => understood(bad)).toThrow(expect.objectContaining(refusal));
+    expect(() => parseInput(bad)).toThrow(expect.objectContaining(refusal));
   });
 
   it('is distinguished from a bug in the program', () => {
     const broken = () => {
       throw new RangeError('ours');
     };
-    expect(() => understood(broken)).toThrow(RangeError);
-    expect(understood(() => 3)).toBe(3);
+    expect(() => parseInput(broken)).toThrow(RangeError);
+    expect(parseInput(() => 3)).toBe(3);
   });
 });

@@ -2,7 +2,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { likelyEncoding } from '../actors/textEncoding.js';
 import { BadInput } from '../sim/format/parseJson.js';
-import { Refusal } from './refusal.js';
+import { CliError } from './refusal.js';
 import { verdictCodes } from './simulator/campaignReport.js';
 
 /** The default size limit: 16 MiB. */
@@ -16,10 +16,10 @@ export function inputName(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
 
-/** Reads a text file, or standard input for `-`. Throws a {@link Refusal} with exit code 2. */
+/** Reads a text file, or standard input for `-`. Throws a {@link CliError} with exit code 2. */
 export function inputText(file: string, bytesMax = defaultBytesMax): string {
   const inputError = (reason: string, cause?: unknown) =>
-    new Refusal(`${inputName(file)}: ${reason}`, { exitCode: verdictCodes.badInput, cause });
+    new CliError(`${inputName(file)}: ${reason}`, { exitCode: verdictCodes.badInput, cause });
   let bytes: Uint8Array | undefined;
   try {
     bytes = readBytes(file, bytesMax);
@@ -37,13 +37,13 @@ export function inputText(file: string, bytesMax = defaultBytesMax): string {
   }
 }
 
-/** Calls `parse`, and converts a `BadInput` into a {@link Refusal} with exit code 2. */
-export function understood<T>(parse: () => T): T {
+/** Calls `parse`, and converts a `BadInput` into a {@link CliError} with exit code 2. */
+export function parseInput<T>(parse: () => T): T {
   try {
     return parse();
   } catch (error) {
     if (!(error instanceof BadInput)) throw error;
-    throw new Refusal(`${error.message}; docs/formats.md describes the format`, {
+    throw new CliError(`${error.message}; docs/formats.md describes the format`, {
       exitCode: verdictCodes.badInput,
       cause: error,
     });

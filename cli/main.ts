@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { CommanderError } from 'commander';
-import { placed } from '../services/mapReduce/node/nodeThrownPlace.js';
+import { addErrorLocation } from '../services/mapReduce/node/nodeThrownPlace.js';
 import type { Actions } from './actions.js';
 import { program } from './program.js';
-import { Refusal } from './refusal.js';
+import { CliError } from './refusal.js';
 
 const exitCode = { failed: 1, badUsage: 2 } as const;
 
@@ -69,10 +69,10 @@ function reportError(error: unknown): void {
  * Returns the error as a `Refusal`, unless it is a bug in this program. Uncaught errors from a
  * user's module are not.
  */
-function asCliError(error: unknown): Refusal | undefined {
-  if (error instanceof Refusal) return error;
-  const userError = placed(error);
-  return userError === error ? undefined : new Refusal((userError as Error).message);
+function asCliError(error: unknown): CliError | undefined {
+  if (error instanceof CliError) return error;
+  const userError = addErrorLocation(error);
+  return userError === error ? undefined : new CliError((userError as Error).message);
 }
 
 function main(): void {
@@ -85,7 +85,7 @@ function main(): void {
   let isFinished = false;
   process.on('beforeExit', () => {
     if (!isFinished)
-      reportError(new Refusal('exiting early: a module awaits a promise that never settles'));
+      reportError(new CliError('exiting early: a module awaits a promise that never settles'));
     isFinished = true;
   });
   const running = program(version(), actions).parseAsync().catch(reportError);

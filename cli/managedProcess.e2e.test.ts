@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { patienceMs } from '../properties/support/eventually.js';
+import { hangTimeoutMs } from '../properties/support/eventually.js';
 import { ManagedProcess, type ProcessOptions } from './managedProcess.js';
 
 function runScript(script: string, options?: ProcessOptions): ManagedProcess {
@@ -10,7 +10,7 @@ function runScript(script: string, options?: ProcessOptions): ManagedProcess {
 
 it('waits until a process is ready, and reports the signal that killed it', async () => {
   const child = runScript('console.log("port 7"); setInterval(() => {}, 1000)');
-  expect((await child.waitForOutput(/port (\d)/u, patienceMs))[1]).toBe('7');
+  expect((await child.waitForOutput(/port (\d)/u, hangTimeoutMs))[1]).toBe('7');
   await child.kill();
   expect(child).toMatchObject({ isRunning: false, exitStatus: 'SIGKILL' });
 });
@@ -19,7 +19,7 @@ it('stops waiting when the process exits, and quotes the end of its output', asy
   const child = runScript('console.error("out of disk"); process.exitCode = 3', {
     outputCharsMax: 5,
   });
-  await expect(child.waitForOutput(/ready/u, patienceMs)).rejects.toThrow(/\(3\):\ndisk$/u);
+  await expect(child.waitForOutput(/ready/u, hangTimeoutMs)).rejects.toThrow(/\(3\):\ndisk$/u);
 });
 
 it('reports a program that cannot be spawned', async () => {

@@ -11,7 +11,7 @@ import { workersMax } from '../services/mapReduce/node/nodeWorkerCount.js';
 import { serversExploredMax } from '../sim/explore/fingerprint.js';
 import { catalogue } from '../sim/faults/catalogue.js';
 import type { FaultKind } from '../sim/faults/fault.js';
-import { faults } from '../sim/faults/faults.js';
+import { faultRules } from '../sim/faults/faults.js';
 
 /** Maximum number of servers of `start`. More would only slow each other down on one machine. */
 export const serversMax = 9;
@@ -174,10 +174,10 @@ export function faultKindsValue(text: string): readonly FaultKind[] {
 }
 
 function kindsNamed(name: string): readonly FaultKind[] {
-  if (Object.hasOwn(faults, name)) return [name as FaultKind];
+  if (Object.hasOwn(faultRules, name)) return [name as FaultKind];
   const row = Object.hasOwn(catalogue, name) ? catalogue[name] : undefined;
   if (row?.kinds !== undefined) return row.kinds;
-  const validKinds = Object.keys(faults).join(', ');
+  const validKinds = Object.keys(faultRules).join(', ');
   throw new InvalidArgumentError(`"${name}" is no kind of fault. The kinds are ${validKinds}.`);
 }
 

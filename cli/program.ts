@@ -8,12 +8,12 @@ import type { InitOptions } from './cluster/init.js';
 import type { KeyOptions } from './cluster/keyCommands.js';
 import { addMemberCommands } from './cluster/members/memberCommands.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
-import { addServerProtection, assertWholeTls } from './cluster/protection.js';
+import { addServerProtection, assertServerTls } from './cluster/protection.js';
 import type { ServeOptions } from './cluster/serve.js';
 import {
   addBootstrapOption,
-  assertNamed,
-  namingServers,
+  assertListedInServers,
+  requireServersOption,
   serverCommand,
 } from './cluster/serverCommand.js';
 import type { ServersOptions } from './cluster/serverReports.js';
@@ -39,7 +39,7 @@ import {
   serversMax,
   serversValue,
 } from './optionValues.js';
-import { addSimulating } from './simulator/simulatingCommands.js';
+import { addSimulatorCommands } from './simulator/simulatingCommands.js';
 
 export type { Actions } from './actions.js';
 
@@ -74,7 +74,7 @@ export function program(version: string, actions: Actions): Command {
   addShardsCommands(raftchart, actions, addConnectOptions);
   addRecover(raftchart, actions);
   addKeyCommands(raftchart, actions);
-  addSimulating(raftchart, actions);
+  addSimulatorCommands(raftchart, actions);
   addMapReduce(raftchart, actions);
   addDiagram(raftchart, actions);
   return raftchart;
@@ -110,10 +110,10 @@ const redisClusterOption = () =>
 
 function addInit(raftchart: Command, actions: Actions): void {
   const description = 'bootstrap one server of a new cluster, without starting it';
-  namingServers(serverCommand(raftchart, 'init', description))
+  requireServersOption(serverCommand(raftchart, 'init', description))
     .addOption(groupsOption())
     .action((options: InitOptions, command: Command) => {
-      assertNamed(options, command);
+      assertListedInServers(options, command);
       return actions.init(options);
     });
 }
@@ -160,9 +160,9 @@ function addServe(raftchart: Command, actions: Actions): void {
     .addOption(new Option('--supervised').hideHelp());
   addServerProtection(addFirstStartOptions(serve)).action(
     (options: ServeOptions, command: Command) => {
-      assertNamed(options, command);
+      assertListedInServers(options, command);
       assertFirstStartOptions(options, command);
-      assertWholeTls(options, command);
+      assertServerTls(options, command);
       return actions.serve(options);
     },
   );

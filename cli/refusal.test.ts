@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { plainTextFlaw } from '../actors/transport/tcp/nodeTcpFlaw.js';
-import { refuse } from './refusal.js';
+import { validatePlainText } from '../actors/transport/tcp/nodeTcpFlaw.js';
+import { throwAsCliError } from './refusal.js';
 
 it('replaces library option names in a message with CLI flags', () => {
-  const message = plainTextFlaw({}, [['to listen on', { host: '0.0.0.0', port: 7101 }]]);
-  const rethrow = () => refuse(new Error(message));
+  const message = validatePlainText({}, [['to listen on', { host: '0.0.0.0', port: 7101 }]]);
+  const rethrow = () => throwAsCliError(new Error(message));
   expect(rethrow).toThrow('give --tls-ca, --tls-cert and --tls-key, or');
   expect(rethrow).toThrow('set --plain-text-beyond-loopback');
 });

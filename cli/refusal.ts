@@ -10,7 +10,7 @@ interface CliErrorOptions extends ErrorOptions {
 }
 
 /** An expected error, as opposed to a bug. It is printed without a stack trace. */
-export class Refusal extends Error {
+export class CliError extends Error {
   readonly exitCode: number;
 
   /** `line` should state what is wrong, where, and how to fix it. */
@@ -34,8 +34,8 @@ function withCliFlags(line: string): string {
   return Object.entries(flagsByOptionName).reduce(replaceName, line);
 }
 
-/** Rethrows a library error, whose message is meant for users, as a {@link Refusal}. */
-export function refuse(error: unknown): never {
+/** Rethrows a library error, whose message is meant for users, as a {@link CliError}. */
+export function throwAsCliError(error: unknown): never {
   const line = error instanceof Error ? error.message : String(error);
-  throw new Refusal(withCliFlags(line), { cause: error });
+  throw new CliError(withCliFlags(line), { cause: error });
 }

@@ -25,7 +25,7 @@
  * charts, whose layouts ship in `drawing/ownLayouts.ts`.
  */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
-import { type Line, linesByEvent } from '../machines/xstateInternals.js';
+import { type TransitionDefinition, transitionsByEvent } from '../machines/xstateInternals.js';
 import {
   actionName,
   conditionOf,
@@ -132,15 +132,21 @@ function stateOf(node: AnyStateNode): ChartState {
     exit: actionNames(node.exit),
     invokes: node.invoke.map((invoke, i) => invocationOf(node.id, invoke, i)),
     initial: initialOf(node),
-    transitions: [node.always ?? [], ...linesByEvent(node).values()].flatMap((candidates) =>
-      (candidates as readonly Line[]).map((transition, i) => transitionOf(node, transition, i)),
+    transitions: [node.always ?? [], ...transitionsByEvent(node).values()].flatMap((candidates) =>
+      (candidates as readonly TransitionDefinition[]).map((transition, i) =>
+        transitionOf(node, transition, i),
+      ),
     ),
     states: Object.values(node.states).map(stateOf),
   };
 }
 
 /** Converts a transition. `index` is its position among those for the same event. */
-function transitionOf(node: AnyStateNode, transition: Line, index: number): ChartTransition {
+function transitionOf(
+  node: AnyStateNode,
+  transition: TransitionDefinition,
+  index: number,
+): ChartTransition {
   const targets = transition.target ?? [];
   // A compound state that targets itself re-enters its initial child, even without `reenter`.
   const staysInItself =

@@ -4,11 +4,11 @@
  * after 100 ms`.
  */
 import {
-  idByPlace,
+  type BuiltInFunction,
+  builtInActionTypes,
+  defaultInvokeId,
   isInline,
-  type Made,
-  ownActions,
-  ownEvent,
+  parseBuiltInEvent,
 } from '../machines/xstateInternals.js';
 
 /** What triggers a transition. */
@@ -17,7 +17,7 @@ export type Trigger = 'event' | 'always' | 'after' | 'done' | 'error' | 'snapsho
 /** Classifies an XState event type. */
 export function triggerOf(type: string): Trigger {
   if (type === '') return 'always';
-  return ownEvent(type)?.kind ?? 'event';
+  return parseBuiltInEvent(type)?.kind ?? 'event';
 }
 
 /**
@@ -30,7 +30,7 @@ export function eventName(
   actorName: (id: string) => string = (id) => id,
 ): string {
   if (type === '') return 'always';
-  const builtin = ownEvent(type);
+  const builtin = parseBuiltInEvent(type);
   if (builtin === undefined) return type;
   const { kind, about } = builtin;
   if (about === stateId) return kind;
@@ -50,7 +50,7 @@ export type GuardCondition =
 /** Converts an XState guard to an expression tree. */
 export function conditionOf(guard: unknown): GuardCondition {
   if (typeof guard === 'string') return { name: guard };
-  const { name, guards, stateValue } = guard as Made;
+  const { name, guards, stateValue } = guard as BuiltInFunction;
   if (stateValue !== undefined) {
     return { in: typeof stateValue === 'string' ? stateValue : formatValue(stateValue) };
   }
@@ -107,35 +107,45 @@ export function formatValue(value: unknown): string {
 const unnamed = '(unnamed)';
 
 /** Formats each built-in XState action as a list of words. */
-const builtinFormatters: Readonly<Record<string, (action: Made) => readonly string[]>> = {
-  [ownActions.assign]: ({ assignment }) => [assignName(assignment)],
-  [ownActions.raise]: (action) => ['raise', formatEvent(action), ...formatDelayAndId(action)],
-  [ownActions.sendTo]: (action) => [
-    'send',
-    formatEvent(action),
-    'to',
-    formatTarget(action.to),
-    ...formatDelayAndId(action),
-  ],
-  [ownActions.emit]: (action) => ['emit', formatEvent(action)],
-  [ownActions.log]: ({ label, value }) => ['log', ...[label, value].flatMap(formatOptional)],
-  [ownActions.cancel]: ({ sendId }) => ['cancel', formatTarget(sendId)],
-  [ownActions.stopChild]: ({ actorRef }) => ['stop', formatTarget(actorRef)],
-  [ownActions.spawnChild]: ({ src, id, input }) => [
-    'spawn',
-    typeof src === 'string' ? src : unnamed,
-    ...(typeof id === 'string' ? ['as', id] : []),
-    ...formatInput(input),
-  ],
-  [ownActions.enqueueActions]: () => ['enqueueActions'],
-};
+const builtinFormatters: Readonly<Record<string, (action: BuiltInFunction) => readonly string[]>> =
+  {
+    [builtInActionTypes.assign]: ({ assignment }) => [assignName(assignment)],
+    [builtInActionTypes.raise]: (action) => [
+      'raise',
+      formatEvent(action),
+      ...formatDelayAndId(action),
+    ],
+    [builtInActionTypes.sendTo]: (action) => [
+      'send',
+      formatEvent(action),
+      'to',
+      formatTarget(action.to),
+      ...formatDelayAndId(action),
+    ],
+    [builtInActionTypes.emit]: (action) => ['emit', formatEvent(action)],
+    [builtInActionTypes.log]: ({ label, value }) => [
+      'log',
+      ...[label, value].flatMap(formatOptional),
+    ],
+    [builtInActionTypes.cancel]: ({ sendId }) => ['cancel', formatTarget(sendId)],
+    [builtInActionTypes.stopChild]: ({ actorRef }) => ['stop', formatTarget(actorRef)],
+    [builtInActionTypes.spawnChild]: ({ src, id, input }) => [
+      'spawn',
+      typeof src === 'string' ? src : unnamed,
+      ...(typeof id === 'string' ? ['as', id] : []),
+      ...formatInput(input),
+    ],
+    [builtInActionTypes.enqueueActions]: () => ['enqueueActions'],
+  };
 
 /** Returns an action's display name; undefined for XState's internal actions for `after`. */
 export function actionName(action: unknown): string | undefined {
   if (typeof action === 'string') return action;
-  if (isInternalDelayAction(action as Made)) return undefined;
-  const format = builtinFormatters[String((action as Made).type)];
-  return format === undefined ? nameWithParams(action) : format(action as Made).join(' ');
+  if (isInternalDelayAction(action as BuiltInFunction)) return undefined;
+  const format = builtinFormatters[String((action as BuiltInFunction).type)];
+  return format === undefined
+    ? nameWithParams(action)
+    : format(action as BuiltInFunction).join(' ');
 }
 
 /** Returns the name of a guard or action, with its parameters. */
@@ -143,7 +153,7 @@ function nameWithParams(guardOrAction: unknown): string {
   if (typeof guardOrAction === 'string') return guardOrAction;
   if (typeof guardOrAction === 'function')
     return inferredNames.has(guardOrAction.name) ? unnamed : guardOrAction.name;
-  const { type, params } = guardOrAction as Made;
+  const { type, params } = guardOrAction as BuiltInFunction;
   const name = typeof type === 'string' ? type : unnamed;
   if (params === undefined) return name;
   if (typeof params === 'function') return name + computedPlaceholder;
@@ -187,8 +197,8 @@ function formatInput(input: unknown): readonly string[] {
 }
 
 /** Formats an event with its payload: `hurry {by: 3}`. */
-function formatEvent({ event }: Made): string {
-  const { type, ...payload } = (event ?? {}) as Made;
+function formatEvent({ event }: BuiltInFunction): string {
+  const { type, ...payload } = (event ?? {}) as BuiltInFunction;
   if (typeof type !== 'string') return computedPlaceholder;
   return Object.keys(payload).length === 0 ? type : `${type} {${formatEntries(payload)}}`;
 }
@@ -205,7 +215,7 @@ function formatEntries(values: object): string {
     .join(', ');
 }
 
-function formatDelayAndId({ delay, id }: Made): readonly string[] {
+function formatDelayAndId({ delay, id }: BuiltInFunction): readonly string[] {
   const idWords = typeof id === 'string' ? ['as', id] : [];
   return delay === undefined ? idWords : ['after', delayText(delay), ...idWords];
 }
@@ -221,9 +231,11 @@ function formatOptional(value: unknown): readonly string[] {
   return [typeof value === 'function' ? computedPlaceholder : formatValue(value)];
 }
 
-function isInternalDelayAction({ event, sendId }: Made): boolean {
-  const { type } = (event ?? {}) as Made;
-  return [type, sendId].some((id) => typeof id === 'string' && ownEvent(id)?.kind === 'after');
+function isInternalDelayAction({ event, sendId }: BuiltInFunction): boolean {
+  const { type } = (event ?? {}) as BuiltInFunction;
+  return [type, sendId].some(
+    (id) => typeof id === 'string' && parseBuiltInEvent(id)?.kind === 'after',
+  );
 }
 
 interface InvokeDefinition {
@@ -247,7 +259,7 @@ export function invocationOf(
 ): Invocation {
   const logic = isInline(src) ? unnamed : String(src);
   // XState generates an id from the position if none is given.
-  const hasId = id !== idByPlace(stateId, index);
+  const hasId = id !== defaultInvokeId(stateId, index);
   const name = hasId && id !== logic ? `${logic} as ${id}` : logic;
   return { name: [name, ...formatInput(input)].join(' '), actor: hasId ? id : logic, id };
 }

@@ -43,7 +43,7 @@ function blocksOf(file: string): readonly Block[] {
     const fence = match.index + whole.indexOf('```');
     const line = text.slice(0, fence).split('\n').length;
     return {
-      place: `${file}:${line}`,
+      location: `${file}:${line}`,
       language: language!,
       text: code!,
       beginsWith: directiveValue(comment, 'begins with:') ?? '',

@@ -1,9 +1,9 @@
 /** The working directory for the programs of the manual: a folder with TLS certificates. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { authority } from '../actors/transport/tcp/nodeTlsCertificates.fixture.js';
+import { createAuthority } from '../actors/transport/tcp/nodeTlsCertificates.fixture.js';
 
-const ca = authority('servers');
-const clientCa = authority('clients');
+const ca = createAuthority('servers');
+const clientCa = createAuthority('clients');
 
 /**
  * Creates a folder with the CAs `ca.pem` and `clients.pem`, and `own.pem`, `own.key` for `server`.

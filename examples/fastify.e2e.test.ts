@@ -7,7 +7,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../actors/transport/nodeFreePorts.fixture.js';
-import { aMoment, eventually } from '../properties/support/eventually.js';
+import { eventually, shortSleep } from '../properties/support/eventually.js';
 
 const program = fileURLToPath(new URL('fastify/main.js', import.meta.url));
 /** How long a server keeps serving after SIGTERM. */
@@ -202,7 +202,7 @@ class LoadGenerator {
         if (status === 200) this.#ready.set(server, checkedMs);
         else this.#ready.delete(server);
       }
-      await aMoment();
+      await shortSleep();
     }
   }
 
@@ -219,7 +219,7 @@ class LoadGenerator {
     const ready = [...this.#ready].filter(([, checkedMs]) => checkedMs > freshMs);
     const [server] = ready[round % ready.length] ?? [];
     if (server === undefined) {
-      await aMoment();
+      await shortSleep();
       return false;
     }
     try {

@@ -11,8 +11,8 @@ import { chmodSync, cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync }
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { authority } from '../actors/transport/tcp/nodeTlsCertificates.fixture.js';
-import { type CommandRun, mainPath, Workplace } from '../cli/commandRun.fixture.js';
+import { createAuthority } from '../actors/transport/tcp/nodeTlsCertificates.fixture.js';
+import { type CommandRun, mainPath, TempWorkspace } from '../cli/commandRun.fixture.js';
 import { documentBlocks } from './documentBlocks.fixture.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -30,7 +30,7 @@ const longRunning: readonly (readonly [RegExp, RegExp])[] = [
 ];
 
 export class ShellPage {
-  readonly #place = new Workplace();
+  readonly #place = new TempWorkspace();
   readonly #running: (readonly [string, CommandRun])[] = [];
   readonly #env: NodeJS.ProcessEnv;
 
@@ -108,7 +108,7 @@ export class ShellPage {
   }
 
   #writeCertificates(): void {
-    const servers = authority('servers');
+    const servers = createAuthority('servers');
     writeFileSync(this.#pathOf('ca.pem'), servers.cert);
     for (const id of [...ids, joiningId]) {
       const { cert, key } = servers.issue({ uris: [`raftchart://north/${id}`] });

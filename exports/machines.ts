@@ -2,9 +2,29 @@
 export { changeMachine, changeState } from '../machines/change.js';
 export { clientMachine } from '../machines/client/client.js';
 export * from '../machines/configuration.js';
-export * from '../machines/context.js';
+export {
+  type DiskCondition,
+  type EventOf,
+  initialContext,
+  latestConfiguration,
+  noSnapshot,
+  type Pace,
+  quickPace,
+  type RuleResult as Outcome,
+  type ServerContext,
+  type ServerEvent,
+  type ServerInput,
+  type Snapshot,
+} from '../machines/context.js';
 export * from '../machines/effects.js';
-export * from '../machines/entry.js';
+export {
+  type Entry,
+  type EntryKind,
+  entryKinds,
+  type ProposedEntry as Proposal,
+  proposal,
+  type ServerId,
+} from '../machines/entry.js';
 export { type GuardOutcome, withGuardOutcomes } from '../machines/guardOutcomes.js';
 export { type Installation, installationMachine } from '../machines/installation.js';
 export { InvariantBroken } from '../machines/invariant.js';

@@ -2,9 +2,9 @@
 import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
-import { converse } from '../properties/support/conversation.js';
+import { exchangeMessages } from '../properties/support/conversation.js';
 import { conflicted } from '../properties/support/script.js';
-import type { Start } from '../properties/support/stage.js';
+import type { StartServer } from '../properties/support/stage.js';
 import type { Message } from './messages.js';
 
 /** Figure 7: the leader's log when it is elected in term 8. */
@@ -28,14 +28,14 @@ const figure7Followers: Readonly<Record<string, { log: number[]; rejections: num
 
 /** Replicates a leader's log to a follower, and counts the rejections. */
 function syncLogs(
-  start: Start,
+  start: StartServer,
   leaderTerms: readonly number[],
   followerTerms: readonly number[],
   term = 7,
 ) {
   const leader = start({ log: leaderTerms, term }).asLeader();
   const follower = start({ id: 'S2', log: followerTerms, term });
-  const rejections = converse(leader, follower).filter(isRejection).length;
+  const rejections = exchangeMessages(leader, follower).filter(isRejection).length;
   return { leader, follower, refusals: rejections };
 }
 
@@ -45,7 +45,7 @@ const isRejection = (message: Message) =>
 const figure7: Cases = Object.fromEntries(
   Object.entries(figure7Followers).map(([situation, { log, rejections }]) => [
     `a follower that ${situation} catches up after ${rejections} rejections (Figure 7)`,
-    (start: Start) => {
+    (start: StartServer) => {
       const result = syncLogs(start, leaderLog, log);
       expect(result.follower.logTerms).toEqual([...leaderLog, 8]);
       expect(result.leader.context.commitIndex).toBe(11);

@@ -12,21 +12,21 @@ import {
   logOfTerms,
   members,
 } from '../properties/support/script.js';
-import type { Stage } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
 /** Delivers a response from each of `ids` at time `ms`. */
-const respondAt = (s1: Stage, ms: number, ...ids: readonly string[]) => {
+const respondAt = (s1: ServerHarness, ms: number, ...ids: readonly string[]) => {
   s1.nowMs = ms;
   const { currentTerm: term } = s1.context;
   for (const from of ids) s1.receives(appended({ from, term, match: 1 }));
   return s1;
 };
 
-const heartbeatAt = (s1: Stage, ms: number) => {
+const heartbeatAt = (s1: ServerHarness, ms: number) => {
   s1.nowMs = ms;
-  return s1.beats();
+  return s1.firesHeartbeat();
 };
 
 const steppingDown: Cases = {
@@ -74,14 +74,14 @@ const steppingDown: Cases = {
   'a leader that is transferring leadership also steps down': (start) => {
     const s1 = respondAt(start().asServing(), 1_000, 'S2');
     s1.nowMs = 1_300;
-    s1.isToHandOver('S3');
+    s1.requestsTransfer('S3');
     expect(s1.value).toEqual({ leader: 'transferring' });
     expect(heartbeatAt(s1, 1_400).role).toBe('follower');
     expect(s1.context.leaderId).toBeUndefined();
   },
 
   'losing the quorum takes precedence over the transfer timeout': (start) => {
-    const s1 = respondAt(start().asServing(), 1_000, 'S2').isToHandOver('S3');
+    const s1 = respondAt(start().asServing(), 1_000, 'S2').requestsTransfer('S3');
     expect(heartbeatAt(s1, 1_399).value).toEqual({ leader: 'transferring' });
     expect(heartbeatAt(s1, 1_400).role).toBe('follower');
     expect(s1.context.leadership).toBeUndefined();

@@ -1,14 +1,14 @@
 /** When a leader may commit an entry, and how followers learn of it (§5.3, §5.4.2, Figure 8). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
-import { converse } from '../properties/support/conversation.js';
+import { exchangeMessages } from '../properties/support/conversation.js';
 import { appendEntries, appended, conflicted, fiveServers } from '../properties/support/script.js';
-import type { Stage } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 
-const acknowledge = (s1: Stage, from: string, match: number) =>
+const acknowledge = (s1: ServerHarness, from: string, match: number) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));
 
-const applyEffects = (s1: Stage) => s1.effects.filter((effect) => effect.type === 'apply');
+const applyEffects = (s1: ServerHarness) => s1.effects.filter((effect) => effect.type === 'apply');
 
 const byMajority: Cases = {
   'an entry on a majority is committed and applied (§5.3)': (start) => {
@@ -21,7 +21,7 @@ const byMajority: Cases = {
   },
 
   'the leader counts itself only once the entry is durable locally': (start) => {
-    const s1 = start().asServing().isAsked(1);
+    const s1 = start().asServing().receivesCommands(1);
     expect(s1.context.commitIndex).toBe(2);
     acknowledge(s1, 'S2', 3);
     expect(s1.context.commitIndex).toBe(2);
@@ -30,7 +30,7 @@ const byMajority: Cases = {
   },
 
   'the followers can form a majority without the leader': (start) => {
-    const s1 = start().asServing().isAsked(1);
+    const s1 = start().asServing().receivesCommands(1);
     acknowledge(s1, 'S2', 3);
     acknowledge(s1, 'S3', 3);
     expect(s1.context.commitIndex).toBe(3);
@@ -43,7 +43,7 @@ const byMajority: Cases = {
     expect(s1.context.commitIndex).toBe(0);
     s1.saves();
     expect(s1.context.commitIndex).toBe(2);
-    s1.isAsked(1, 1);
+    s1.receivesCommands(1, 1);
     expect(s1.context.commitIndex).toBe(2);
     expect(applyEffects(s1.saves())).toEqual([{ type: 'apply', commitIndex: 4 }]);
   },
@@ -56,7 +56,7 @@ const byMajority: Cases = {
   },
 
   'a late response never lowers the commit index': (start) => {
-    const s1 = start().asServing().isAsked(1).isReplicated();
+    const s1 = start().asServing().receivesCommands(1).isReplicated();
     expect(s1.context.commitIndex).toBe(3);
     acknowledge(s1, 'S2', 1);
     s1.saves(1);
@@ -101,7 +101,7 @@ const currentTermRule: Cases = {
     expect(s1.context.commitIndex).toBe(0);
 
     const s5 = start({ id: 'S5', voters, log: [1, 3], term: 4 }).asLeader();
-    converse(s5, s2, s3);
+    exchangeMessages(s5, s2, s3);
     for (const server of [s2, s3, s5]) expect(server.logTerms).toEqual([1, 3, 5]);
   },
 
@@ -110,12 +110,12 @@ const currentTermRule: Cases = {
     const s1 = start({ id: 'S1', voters, log: [1, 2], term: 3 }).asLeader();
     const s2 = start({ id: 'S2', voters, log: [1, 2] });
     const s3 = start({ id: 'S3', voters, log: [1] });
-    converse(s1, s2, s3);
+    exchangeMessages(s1, s2, s3);
     expect(s1.context.commitIndex).toBe(3);
 
     const s5 = start({ id: 'S5', voters, log: [1, 3], term: 4 }).asCandidate();
     for (const server of [s1, s2, s3]) server.nowMs = 1_000;
-    converse(s5, s1, s2, s3);
+    exchangeMessages(s5, s1, s2, s3);
     expect(s5.value).toEqual({ candidate: 'lost' });
     for (const server of [s1, s2, s3]) expect(server.logTerms).toEqual([1, 2, 4]);
   },
@@ -156,25 +156,25 @@ const commitNotices: Cases = {
     const earlyHeartbeat = { type: 'setTimer', timer: 'heartbeat', minMs: 10, maxMs: 10 };
     const s1 = start().asLeader().saves();
     expect(acknowledge(s1, 'S2', 2).timers).toEqual([earlyHeartbeat]);
-    s1.beats().isAsked(1).isAsked(1).saves();
+    s1.firesHeartbeat().receivesCommands(1).receivesCommands(1).saves();
     acknowledge(s1, 'S2', 3);
     expect(s1.timers).toEqual([earlyHeartbeat]);
     acknowledge(s1, 'S2', 4);
     expect(s1.context.commitIndex).toBe(4);
     expect(s1.timers).toEqual([]);
 
-    s1.beats();
+    s1.firesHeartbeat();
     for (const { message } of s1.sent('AppendEntriesRequest')) {
       expect(message).toMatchObject({ leaderCommit: 4, entries: [] });
     }
     expect(s1.timers).toEqual([{ ...earlyHeartbeat, minMs: 50, maxMs: 50 }]);
-    s1.beats().isAsked(1).saves();
+    s1.firesHeartbeat().receivesCommands(1).saves();
     acknowledge(s1, 'S3', 5);
     expect(s1.timers).toEqual([earlyHeartbeat]);
   },
 
   'requests with entries carry the commit index': (start) => {
-    const s1 = start().asServing().isAsked(1);
+    const s1 = start().asServing().receivesCommands(1);
     expect(s1.sends).toMatchObject([
       { message: { leaderCommit: 2, entries: [{ index: 3 }] } },
       { message: { leaderCommit: 2, entries: [{ index: 3 }] } },
@@ -184,18 +184,18 @@ const commitNotices: Cases = {
   'sending entries cancels the early heartbeat, but never delays the regular one': (start) => {
     const s1 = start().asServing();
     s1.nowMs = 100;
-    s1.beats().isAsked(1).isReplicated();
+    s1.firesHeartbeat().receivesCommands(1).isReplicated();
     s1.nowMs = 115;
-    expect(s1.isAsked(1).timers).toMatchObject([{ timer: 'heartbeat', minMs: 35 }]);
+    expect(s1.receivesCommands(1).timers).toMatchObject([{ timer: 'heartbeat', minMs: 35 }]);
     expect(s1.isReplicated(['S2']).timers).toMatchObject([{ minMs: 10 }]);
     s1.nowMs = 141;
-    expect(s1.isAsked(1).timers).toEqual([]);
+    expect(s1.receivesCommands(1).timers).toEqual([]);
     expect(s1.isReplicated(['S2']).timers).toEqual([]);
   },
 
   'the early heartbeat stays if some follower gets no entries': (start) => {
     const s1 = start({ settings: { messagesInFlightMax: 1 } }).asServing();
-    s1.beats().isAsked(1).isReplicated(['S2']).isAsked(1);
+    s1.firesHeartbeat().receivesCommands(1).isReplicated(['S2']).receivesCommands(1);
     expect(s1.sends).toMatchObject([{ to: 'S2' }]);
     expect(s1.timers).toEqual([]);
   },
@@ -204,9 +204,9 @@ const commitNotices: Cases = {
     const s1 = start().asLeader();
     const s2 = start({ id: 'S2' });
     const s3 = start({ id: 'S3' });
-    converse(s1, s2, s3);
-    converse(s1.isAsked(1, 2, 3), s2, s3);
-    converse(s1.beats(), s2, s3);
+    exchangeMessages(s1, s2, s3);
+    exchangeMessages(s1.receivesCommands(1, 2, 3), s2, s3);
+    exchangeMessages(s1.firesHeartbeat(), s2, s3);
     for (const server of [s1, s2, s3]) {
       expect(server.logTerms).toEqual([1, 2, 2, 2, 2]);
       expect(server.context.commitIndex).toBe(5);

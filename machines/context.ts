@@ -234,5 +234,3 @@ export function latestConfiguration(log: Log, snapshot: Snapshot): Configuration
   }
   return snapshot.configuration;
 }
-
-export type { RuleResult as Outcome };

@@ -25,7 +25,7 @@ const campaigning: Cases = {
       start().asCandidate(),
       start().asLeader(),
       start().asServing(),
-      start().asServing().isToHandOver('S2'),
+      start().asServing().requestsTransfer('S2'),
     ]) {
       const { value } = s1;
       for (const disk of ['full', 'stalled', 'ok'] as const) {
@@ -129,7 +129,7 @@ const transferring: Cases = {
     for (const disk of unhealthyConditions) {
       const s1 = start().asServing().diskIs(disk);
       s1.nowMs = 30;
-      s1.beats();
+      s1.firesHeartbeat();
       expect(s1.value).toEqual({ leader: 'transferring' });
       expect(s1.context.leadership!.transfer).toEqual({ to: 'S2', sinceMs: 30, isTold: true });
       expect(s1.sent('TimeoutNowRequest').map(({ to }) => to)).toEqual(['S2']);
@@ -139,9 +139,9 @@ const transferring: Cases = {
   },
 
   'the transfer targets the most up-to-date follower, once it has caught up': (start) => {
-    const s1 = start().asServing().isAsked(1).isAsked(1);
+    const s1 = start().asServing().receivesCommands(1).receivesCommands(1);
     s1.receives(appended({ from: 'S3', term: 2, match: 3 }));
-    s1.diskIs('stalled').beats();
+    s1.diskIs('stalled').firesHeartbeat();
     expect(s1.context.leadership!.transfer).toMatchObject({ to: 'S3', isTold: false });
     s1.receives(appended({ from: 'S3', term: 2, match: 4 }));
     expect(s1.sent('TimeoutNowRequest').map(({ to }) => to)).toEqual(['S3']);
@@ -152,27 +152,27 @@ const transferring: Cases = {
       .asServing()
       .isReplicated()
       .diskIs('full')
-      .beats();
+      .firesHeartbeat();
     expect(s1.value).toEqual({ leader: 'serving' });
   },
 
   'a leader whose no-op is uncommitted starts no transfer': (start) => {
-    const s1 = start().asLeader().diskIs('stalled').beats();
+    const s1 = start().asLeader().diskIs('stalled').firesHeartbeat();
     expect(s1.value).toEqual({ leader: 'establishing' });
   },
 
   'a failed transfer is retried while the disk is unhealthy': (start) => {
-    const s1 = start().asServing().diskIs('full').beats();
+    const s1 = start().asServing().diskIs('full').firesHeartbeat();
     s1.nowMs = 399;
     s1.receives(appended({ from: 'S3', term: 2, match: 2 }));
     s1.nowMs = 400;
-    expect(s1.beats().value).toEqual({ leader: 'serving' });
-    expect(s1.beats().value).toEqual({ leader: 'transferring' });
+    expect(s1.firesHeartbeat().value).toEqual({ leader: 'serving' });
+    expect(s1.firesHeartbeat().value).toEqual({ leader: 'transferring' });
     s1.nowMs = 799;
     s1.receives(appended({ from: 'S3', term: 2, match: 2 }));
     s1.nowMs = 800;
-    s1.beats().diskIs('ok');
-    expect(s1.beats().value).toEqual({ leader: 'serving' });
+    s1.firesHeartbeat().diskIs('ok');
+    expect(s1.firesHeartbeat().value).toEqual({ leader: 'serving' });
   },
 };
 

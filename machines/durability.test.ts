@@ -11,10 +11,10 @@ import {
   requestVote,
   vote,
 } from '../properties/support/script.js';
-import type { Stage } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 
-const awaitedWrites = (s1: Stage) => [...new Set(s1.sends.map(({ awaits }) => awaits))];
-const writeNumbers = (s1: Stage) => s1.writes.map(({ number }) => number);
+const awaitedWrites = (s1: ServerHarness) => [...new Set(s1.sends.map(({ awaits }) => awaits))];
+const writeNumbers = (s1: ServerHarness) => s1.writes.map(({ number }) => number);
 
 export const durability: Cases = {
   'writes have consecutive numbers, from 1': (start) => {
@@ -27,7 +27,7 @@ export const durability: Cases = {
       ...writeNumbers(s1.asCandidate()),
       ...writeNumbers(s1.receives(vote({ from: 'S3', term: 4, granted: true }))),
       ...writeNumbers(s1.receives(vote({ from: 'S2', term: 4, granted: true }))),
-      ...writeNumbers(s1.isAsked(1)),
+      ...writeNumbers(s1.receivesCommands(1)),
       ...writeNumbers(s1.receives(appended({ term: 9, match: 1 }))),
     ];
     expect(numbers).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
@@ -134,7 +134,7 @@ export const durability: Cases = {
   'the leader replicates in parallel with its own write (thesis §10.2.1)': (start) => {
     const s1 = start().asServing();
     const voteWrite = s1.context.voteNumber;
-    s1.isAsked(1);
+    s1.receivesCommands(1);
     expect(writeNumbers(s1)).toEqual([voteWrite + 2]);
     expect(awaitedWrites(s1)).toEqual([voteWrite]);
     const kinds = s1.effects.map((effect) => effect.type);
@@ -147,8 +147,8 @@ export const durability: Cases = {
     expect(s1.role).toBe('leader');
     expect(s1.context.voteNumber).toBe(1);
     expect(awaitedWrites(s1)).toEqual([1]);
-    expect(awaitedWrites(s1.beats())).toEqual([1]);
-    expect(awaitedWrites(s1.isRead(1))).toEqual([1]);
+    expect(awaitedWrites(s1.firesHeartbeat())).toEqual([1]);
+    expect(awaitedWrites(s1.receivesRead(1))).toEqual([1]);
   },
 };
 

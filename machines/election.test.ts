@@ -11,18 +11,18 @@ import {
   requestVote,
   vote,
 } from '../properties/support/script.js';
-import type { Stage } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 const retryTimer = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };
 
 const receivers = (sends: readonly { to: string }[]) => sends.map(({ to }) => to);
 
-const grant = (server: Stage, from: string) =>
+const grant = (server: ServerHarness, from: string) =>
   server.receives(vote({ from, term: server.context.currentTerm, granted: true }));
-const reject = (server: Stage, from: string) =>
+const reject = (server: ServerHarness, from: string) =>
   server.receives(vote({ from, term: server.context.currentTerm, granted: false }));
-const grantPreVote = (server: Stage, from: string) => {
+const grantPreVote = (server: ServerHarness, from: string) => {
   const { currentTerm: term } = server.context;
   return server.receives(preVote({ from, term, forTerm: term + 1, granted: true }));
 };
@@ -240,7 +240,7 @@ const staleEvents: Cases = {
   'only a leader handles proposals, reads and the heartbeat timer': (start) => {
     for (const server of [start(), start().asPreCandidate(), start().asCandidate()]) {
       const { value, context } = server;
-      for (const method of ['beats', 'isAsked', 'isRead'] as const) {
+      for (const method of ['firesHeartbeat', 'receivesCommands', 'receivesRead'] as const) {
         server[method](1);
         expect(server.effects).toEqual([]);
         expect(server.value).toEqual(value);

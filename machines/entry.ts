@@ -54,5 +54,3 @@ const noBytes = new Uint8Array(0);
 export function proposal(kind: EntryKind, bytes: Uint8Array = noBytes): ProposedEntry {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
 }
-
-export type { ProposedEntry as Proposal };

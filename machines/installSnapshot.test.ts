@@ -10,11 +10,11 @@ import {
   snapshotAt,
 } from '../properties/support/script.js';
 import {
+  chunkWrites,
   completing,
   followerOfThree,
-  piece,
-  put,
-  wants,
+  requestedChunks,
+  snapshotChunk,
 } from '../properties/support/snapshotScenes.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
@@ -28,16 +28,16 @@ const chunks: Cases = {
       start({ term: 3 }).asLeader(),
     ]) {
       const { value, context } = s1;
-      s1.receives(piece({ term: 3 }));
+      s1.receives(snapshotChunk({ term: 3 }));
       expect(s1.answer).toMatchObject({ term: 4, baseIndex: 9, offset: 0, isInstalled: false });
-      expect(put(s1)).toEqual([]);
+      expect(chunkWrites(s1)).toEqual([]);
       expect(s1.value).toEqual(value);
       expect(s1.context).toEqual(context);
     }
   },
 
   'the first chunk starts a new file (Figure 13, 2)': (start) => {
-    const s1 = followerOfThree(start).receives(piece({ length: 12 }));
+    const s1 = followerOfThree(start).receives(snapshotChunk({ length: 12 }));
     expect(s1.effects).toEqual([
       {
         type: 'storeChunk',
@@ -51,15 +51,15 @@ const chunks: Cases = {
   },
 
   'a written chunk is acknowledged with the next offset (Figure 13, 3 and 4)': (start) => {
-    const s1 = followerOfThree(start).receives(piece({ length: 12 }));
+    const s1 = followerOfThree(start).receives(snapshotChunk({ length: 12 }));
     expect(s1.sends).toEqual([]);
     s1.storesChunk();
     expect(s1.sent('InstallSnapshotResponse')).toMatchObject([
       { to: 'S2', message: { term: 2, baseIndex: 9, offset: 12, isInstalled: false } },
     ]);
-    s1.receives(piece({ offset: 12, length: 30 }));
-    expect(put(s1)).toEqual([[9, 12, 30, false]]);
-    expect(wants(s1.storesChunk())).toEqual([[9, 42]]);
+    s1.receives(snapshotChunk({ offset: 12, length: 30 }));
+    expect(chunkWrites(s1)).toEqual([[9, 12, 30, false]]);
+    expect(requestedChunks(s1.storesChunk())).toEqual([[9, 42]]);
   },
 
   'an acknowledgement waits for the term write, but not for entries': (start) => {
@@ -67,15 +67,15 @@ const chunks: Cases = {
     s1.receives(appendEntries({ term: 2, prevIndex: 3, prevTerm: 1, terms: [2] }));
     const { voteNumber, writeNumber } = s1.context;
     expect(writeNumber).toBe(voteNumber + 1);
-    s1.receives(piece()).storesChunk();
+    s1.receives(snapshotChunk()).storesChunk();
     expect(s1.sends).toMatchObject([{ awaits: voteNumber }]);
   },
 
   'log and commit index are unchanged until the snapshot is stored (Figure 13, 4)': (start) => {
     const s1 = followerOfThree(start);
     const { log, commitIndex, snapshot, configuration } = s1.context;
-    s1.receives(piece()).storesChunk();
-    s1.receives(piece({ offset: 10, isLast: true }));
+    s1.receives(snapshotChunk()).storesChunk();
+    s1.receives(snapshotChunk({ offset: 10, isLast: true }));
     expect(s1.context).toMatchObject({ commitIndex, snapshot, configuration });
     expect(s1.context.log).toBe(log);
     expect(s1.sends).toEqual([]);
@@ -85,7 +85,7 @@ const chunks: Cases = {
     for (const offset of [0, 99]) {
       const s1 = followerOfThree(start);
       s1.nowMs = 70;
-      s1.receives(piece({ from: 'S3', offset }));
+      s1.receives(snapshotChunk({ from: 'S3', offset }));
       expect(s1.timers).toEqual([electionTimer]);
       expect(s1.context).toMatchObject({ leaderId: 'S3', leaderContactMs: 70 });
     }
@@ -100,26 +100,26 @@ const chunks: Cases = {
       start({ term: 3 }).asCandidate(),
       start({ term: 3 }).asLeader(),
     ]) {
-      s1.receives(piece({ term: 5 }));
+      s1.receives(snapshotChunk({ term: 5 }));
       expect(s1.role).toBe('follower');
       expect(s1.context).toMatchObject({ currentTerm: 5, votedFor: undefined, leaderId: 'S2' });
-      expect(put(s1)).toEqual([[9, 0, 10, false]]);
+      expect(chunkWrites(s1)).toEqual([[9, 0, 10, false]]);
       expect(s1.context.leadership).toBeUndefined();
     }
     for (const s1 of [start({ term: 4 }).asPreCandidate(), start({ term: 3 }).asCandidate()]) {
-      s1.receives(piece({ term: 4 }));
+      s1.receives(snapshotChunk({ term: 4 }));
       expect(s1.role).toBe('follower');
       expect(s1.context.leaderId).toBe('S2');
-      expect(put(s1)).toEqual([[9, 0, 10, false]]);
+      expect(chunkWrites(s1)).toEqual([[9, 0, 10, false]]);
     }
   },
 
   'a leader rejects a snapshot from an older term': (start) => {
     const s1 = start()
       .asServing()
-      .receives(piece({ term: 1 }));
+      .receives(snapshotChunk({ term: 1 }));
     expect(s1.role).toBe('leader');
-    expect(put(s1)).toEqual([]);
+    expect(chunkWrites(s1)).toEqual([]);
     expect(s1.answer).toMatchObject({ term: 2, isInstalled: false });
   },
 };

@@ -4,7 +4,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, type EventFrom } from 'xstate';
-import { type State, withoutOnePart } from '../properties/support/chartMutants.js';
+import { type StateConfig, withoutOnePart } from '../properties/support/chartMutants.js';
 import { installSnapshot, logBase } from '../properties/support/script.js';
 import {
   chunkStored,
@@ -12,9 +12,9 @@ import {
   expectedOffset,
   type Installation,
   installationMachine,
-  isAtDisk,
   isStoring,
   isWanted,
+  isWritingSnapshot,
 } from './installation.js';
 
 type InstallationEvent = EventFrom<typeof installationMachine>;
@@ -116,7 +116,7 @@ describe('installation', () => {
 
   it('has no redundant part in its chart', () => {
     const { config, implementations } = installationMachine;
-    const mutants = [...withoutOnePart(config as unknown as State)];
+    const mutants = [...withoutOnePart(config as unknown as StateConfig)];
     const survivors = mutants.filter(({ rest }) => {
       const chart = createMachine(rest as object, implementations as object);
       try {
@@ -182,11 +182,11 @@ describe('installation', () => {
     const taken = chunkTaken(chunk(2, 9, 0, false));
     const last = chunkTaken(chunk(2, 9, 0, true));
     for (const installation of [taken, last]) {
-      expect(isAtDisk(installation, logBase(9, 1))).toBe(true);
-      expect(isAtDisk(installation, logBase(9, 2))).toBe(false);
-      expect(isAtDisk(installation, logBase(12, 1))).toBe(false);
+      expect(isWritingSnapshot(installation, logBase(9, 1))).toBe(true);
+      expect(isWritingSnapshot(installation, logBase(9, 2))).toBe(false);
+      expect(isWritingSnapshot(installation, logBase(12, 1))).toBe(false);
     }
-    expect(isAtDisk(chunkStored(taken), logBase(9, 1))).toBe(false);
-    expect(isAtDisk(undefined, logBase(9, 1))).toBe(false);
+    expect(isWritingSnapshot(chunkStored(taken), logBase(9, 1))).toBe(false);
+    expect(isWritingSnapshot(undefined, logBase(9, 1))).toBe(false);
   });
 });

@@ -71,7 +71,7 @@ export function isStoring(
 }
 
 /** Whether the snapshot at `base` is being written or finalized. */
-export function isAtDisk(
+export function isWritingSnapshot(
   installation: Installation | undefined,
   base: LogBase,
 ): installation is Installation {

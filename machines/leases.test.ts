@@ -15,37 +15,37 @@ import {
   requestPreVote,
   requestVote,
 } from '../properties/support/script.js';
-import type { Stage, Start } from '../properties/support/stage.js';
+import type { ServerHarness, StartServer } from '../properties/support/stage.js';
 
 const leaseReads = { leaseReads: true };
 
 /** Whether a read at time `ms` is served under the lease, without any message. */
-function isLeased(s1: Stage, ms: number): boolean {
+function isLeased(s1: ServerHarness, ms: number): boolean {
   s1.nowMs = ms;
-  s1.isRead(7);
+  s1.receivesRead(7);
   const confirmed = s1.effects.filter((effect) => effect.type === 'confirmReads');
   expect(s1.sends.length > 0).toBe(confirmed.length === 0);
   return confirmed.length === 1;
 }
 
 /** Delivers, at `atMs`, a follower's response to a request sent at `sentMs`. */
-function respond(s1: Stage, from: string, sentMs: number, atMs: number): Stage {
+function respond(s1: ServerHarness, from: string, sentMs: number, atMs: number): ServerHarness {
   s1.nowMs = atMs;
   const { currentTerm: term, log } = s1.context;
   return s1.receives(appended({ from, term, match: log.lastIndex, sentMs }));
 }
 
 /** Returns a serving leader whose request S2 acknowledged immediately, at 1000 ms. */
-function leaderWithLease(start: Start, settings = {}): Stage {
+function leaderWithLease(start: StartServer, settings = {}): ServerHarness {
   const s1 = start({ settings: { ...leaseReads, ...settings } }).asServing();
   return respond(s1, 'S2', 1_000, 1_000);
 }
 
 const withLease: Cases = {
   'a read under a lease is confirmed immediately, at the commit index': (start) => {
-    const s1 = leaderWithLease(start).isRead(7);
+    const s1 = leaderWithLease(start).receivesRead(7);
     expect(s1.effects).toEqual([{ type: 'confirmReads', batch: 7, readIndex: 2 }]);
-    respond(s1.isAsked(1).saves(), 'S2', 1_001, 1_002).isRead(8);
+    respond(s1.receivesCommands(1).saves(), 'S2', 1_001, 1_002).receivesRead(8);
     expect(s1.effects).toEqual([{ type: 'confirmReads', batch: 8, readIndex: 3 }]);
   },
 
@@ -67,10 +67,10 @@ const withLease: Cases = {
   'requests carry their send time, and responses echo it': (start) => {
     const s1 = start({ settings: leaseReads }).asServing();
     s1.nowMs = 1_234.9;
-    for (const { message } of s1.beats().sent('AppendEntriesRequest')) {
+    for (const { message } of s1.firesHeartbeat().sent('AppendEntriesRequest')) {
       expect(message.sentMs).toBe(1_234);
     }
-    for (const { message } of s1.isAsked(1).sent('AppendEntriesRequest')) {
+    for (const { message } of s1.receivesCommands(1).sent('AppendEntriesRequest')) {
       expect(message.sentMs).toBe(1_234);
     }
     const s2 = start({ id: 'S2' });
@@ -160,29 +160,29 @@ const withoutLease: Cases = {
   },
 
   'TimeoutNow ends the lease, since it bypasses stickiness': (start) => {
-    const s1 = leaderWithLease(start).isToHandOver('S2');
+    const s1 = leaderWithLease(start).requestsTransfer('S2');
     expect(s1.sent('TimeoutNowRequest')).toHaveLength(1);
     expect(isLeased(s1, 1_001)).toBe(false);
   },
 
   'leases stay off after an aborted transfer, since TimeoutNow may still arrive': (start) => {
-    const s1 = leaderWithLease(start).isToHandOver('S2');
+    const s1 = leaderWithLease(start).requestsTransfer('S2');
     s1.nowMs = 1_400;
     respond(s1, 'S3', 1_399, 1_399);
     s1.nowMs = 1_400;
-    expect(s1.beats().value).toEqual({ leader: 'serving' });
+    expect(s1.firesHeartbeat().value).toEqual({ leader: 'serving' });
     respond(s1, 'S2', 1_400, 1_400);
     expect(isLeased(s1, 1_401)).toBe(false);
   },
 
   'a transfer keeps the lease until TimeoutNow is sent': (start) => {
-    const s1 = leaderWithLease(start).isAsked(1).isToHandOver('S3');
+    const s1 = leaderWithLease(start).receivesCommands(1).requestsTransfer('S3');
     expect(s1.sent('TimeoutNowRequest')).toEqual([]);
     expect(isLeased(s1, 1_001)).toBe(true);
   },
 
   'leases resume in the leader’s next term': (start) => {
-    const s1 = leaderWithLease(start).isToHandOver('S2');
+    const s1 = leaderWithLease(start).requestsTransfer('S2');
     s1.receives(appended({ term: 9, match: 1 })).asServing();
     respond(s1, 'S2', 3_000, 3_000);
     expect(isLeased(s1, 3_001)).toBe(true);

@@ -11,7 +11,7 @@ import {
   requestVote,
   vote,
 } from '../properties/support/script.js';
-import type { Stage } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 import { encodeConfiguration } from './configuration.js';
 import { proposal } from './entry.js';
 
@@ -21,11 +21,11 @@ const newMembers = members(['S1', 'S4', 'S5']);
 /** From S1, S2, S3 to S1, S4, S5. */
 const joint = { to: newMembers, outgoing: oldMembers };
 
-const grantPreVote = (s1: Stage, from: string) =>
+const grantPreVote = (s1: ServerHarness, from: string) =>
   s1.receives(preVote({ from, term: 1, forTerm: 2, granted: true }));
-const grant = (s1: Stage, from: string) =>
+const grant = (s1: ServerHarness, from: string) =>
   s1.receives(vote({ from, term: s1.context.currentTerm, granted: true }));
-const acknowledge = (s1: Stage, from: string, match: number) =>
+const acknowledge = (s1: ServerHarness, from: string, match: number) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));
 
 const activeConfiguration: Cases = {

@@ -2,14 +2,14 @@
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { appendEntries, fiveServers, preVote } from '../properties/support/script.js';
-import type { Stage } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 const retryTimer = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };
 
 const receivers = (sends: readonly { to: string }[]) => sends.map(({ to }) => to);
 
-const grantPreVote = (server: Stage, from: string) => {
+const grantPreVote = (server: ServerHarness, from: string) => {
   const { currentTerm: term } = server.context;
   return server.receives(preVote({ from, term, forTerm: term + 1, granted: true }));
 };

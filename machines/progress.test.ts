@@ -2,20 +2,20 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, createMachine, type EventFrom } from 'xstate';
-import { type State, withoutOnePart } from '../properties/support/chartMutants.js';
+import { type StateConfig, withoutOnePart } from '../properties/support/chartMutants.js';
 import { logBase } from '../properties/support/script.js';
 import {
   accepted,
   chunkSent,
   compacted,
   heartbeatIndex,
+  initialProgress,
   isCurrentRefusal,
   maySend,
   type Progress,
   progressMachine,
   refused,
   sent,
-  unknownProgress,
 } from './progress.js';
 import { defaultSettings } from './settings.js';
 
@@ -66,7 +66,7 @@ function compareWithChart(machine: typeof progressMachine): readonly string[] {
   const seen = new Set<string>();
   const check = (sequence: ProgressEvent[]) => {
     const actor = createActor(machine, { input: { nextIndex: 5 } }).start();
-    let progress = unknownProgress(5, 0);
+    let progress = initialProgress(5, 0);
     for (const event of sequence) {
       if (isImpossible(progress, event)) continue;
       const before = progress.state;
@@ -104,7 +104,7 @@ describe('progress', () => {
 
   it('has no redundant part in its chart', () => {
     const { config, implementations } = progressMachine;
-    const mutants = [...withoutOnePart(config as unknown as State)];
+    const mutants = [...withoutOnePart(config as unknown as StateConfig)];
     const survivors = mutants.filter(({ rest }) => {
       const chart = createMachine(rest as object, implementations as object);
       try {
@@ -119,7 +119,7 @@ describe('progress', () => {
 
   it('keeps matchIndex monotonic and below nextIndex, and counts the bytes in flight', () => {
     const check = (sequence: ProgressEvent[]) => {
-      let progress = unknownProgress(5, 0);
+      let progress = initialProgress(5, 0);
       for (const event of sequence) {
         if (isImpossible(progress, event)) continue;
         const { matchIndex, nextIndex } = progress;
@@ -137,8 +137,8 @@ describe('progress', () => {
   });
 
   it('allows only one probe in flight', () => {
-    const probed = sent(unknownProgress(5, 0), 5, 10, 0);
-    expect(maySend(unknownProgress(5, 0), defaultSettings)).toBe(true);
+    const probed = sent(initialProgress(5, 0), 5, 10, 0);
+    expect(maySend(initialProgress(5, 0), defaultSettings)).toBe(true);
     expect(maySend(probed, defaultSettings)).toBe(false);
     expect(maySend(accepted(probed, 5, 0), defaultSettings)).toBe(true);
     expect(maySend(refused(probed, 3), defaultSettings)).toBe(true);
@@ -146,7 +146,7 @@ describe('progress', () => {
 
   it('limits the messages and bytes in flight', () => {
     const settings = { ...defaultSettings, messagesInFlightMax: 2, bytesInFlightMax: 100 };
-    const replicating = accepted(unknownProgress(1, 0), 0, 0);
+    const replicating = accepted(initialProgress(1, 0), 0, 0);
     expect(maySend(sent(replicating, 1, 99, 0), settings)).toBe(true);
     expect(maySend(sent(replicating, 1, 100, 0), settings)).toBe(false);
     expect(maySend(sent(sent(replicating, 1, 1, 0), 2, 1, 0), settings)).toBe(false);
@@ -154,17 +154,17 @@ describe('progress', () => {
   });
 
   it('starts by probing from the end of the leader’s log (Figure 2, nextIndex)', () => {
-    expect(unknownProgress(5, 0)).toMatchObject({ state: 'probing', matchIndex: 0, nextIndex: 5 });
+    expect(initialProgress(5, 0)).toMatchObject({ state: 'probing', matchIndex: 0, nextIndex: 5 });
   });
 
   it('starts with a recent contact time, but no acknowledged request', () => {
-    const { contactMs, answeredSentMs } = unknownProgress(5, 700);
+    const { contactMs, answeredSentMs } = initialProgress(5, 700);
     expect(contactMs).toBe(700);
     expect(answeredSentMs).toBe(Number.NEGATIVE_INFINITY);
   });
 
   it('pauses entries during a snapshot transfer, and resumes after it (§7)', () => {
-    const replicating = sent(accepted(unknownProgress(5, 0), 4, 0), 5, 10, 0);
+    const replicating = sent(accepted(initialProgress(5, 0), 4, 0), 5, 10, 0);
     const snapshotting = compacted(replicating, logBase(9, 2), 70);
     expect(snapshotting).toMatchObject({
       state: 'snapshotting',
@@ -181,15 +181,15 @@ describe('progress', () => {
   });
 
   it('anchors heartbeats at the last index sent, to detect lost messages', () => {
-    const replicating = accepted(unknownProgress(5, 0), 4, 0);
-    expect(heartbeatIndex(unknownProgress(5, 0), 0, defaultSettings)).toBe(4);
+    const replicating = accepted(initialProgress(5, 0), 4, 0);
+    expect(heartbeatIndex(initialProgress(5, 0), 0, defaultSettings)).toBe(4);
     expect(heartbeatIndex(replicating, 0, defaultSettings)).toBe(4);
     expect(heartbeatIndex(sent(replicating, 7, 100, 0), 0, defaultSettings)).toBe(7);
   });
 
   it('anchors heartbeats at matchIndex while a large backlog is progressing', () => {
     const settings = { ...defaultSettings, bytesPerMessageMax: 100, electionTimeoutMinMs: 200 };
-    const replicating = accepted(unknownProgress(5, 0), 4, 0);
+    const replicating = accepted(initialProgress(5, 0), 4, 0);
     const smallBacklog = sent(replicating, 7, 100, 1_000);
     const largeBacklog = sent(smallBacklog, 8, 1, 1_100);
     expect(heartbeatIndex(smallBacklog, 1_100, settings)).toBe(7);
@@ -202,12 +202,12 @@ describe('progress', () => {
   });
 
   it('anchors heartbeats at index 0 during a snapshot transfer (§7)', () => {
-    const snapshotting = compacted(unknownProgress(5, 0), logBase(9, 2), 70);
+    const snapshotting = compacted(initialProgress(5, 0), logBase(9, 2), 70);
     expect(heartbeatIndex(snapshotting, 70, defaultSettings)).toBe(0);
   });
 
   it('records the offset and send time of the chunk in flight', () => {
-    const snapshotting = compacted(unknownProgress(5, 0), logBase(9, 2), 70);
+    const snapshotting = compacted(initialProgress(5, 0), logBase(9, 2), 70);
     expect(chunkSent(snapshotting, 300, 80)).toEqual({
       ...snapshotting,
       installing: { base: logBase(9, 2), offset: 300, sentMs: 80 },

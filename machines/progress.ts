@@ -74,7 +74,7 @@ export const patchProgress = createPatcher<Progress>((progress) => ({
  * `nextIndex[]`). Its last contact is set to `nowMs`, so that a new leader does not step down
  * immediately.
  */
-export function unknownProgress(nextIndex: number, nowMs: number): Progress {
+export function initialProgress(nextIndex: number, nowMs: number): Progress {
   return {
     state: 'probing',
     matchIndex: 0,
@@ -255,7 +255,7 @@ const progressSetup = setup({
 export const progressMachine = progressSetup.createMachine({
   id: 'progress',
   initial: 'probing',
-  context: ({ input }) => ({ progress: unknownProgress(input.nextIndex, 0) }),
+  context: ({ input }) => ({ progress: initialProgress(input.nextIndex, 0) }),
   on: { compacted: { target: '.snapshotting', actions: 'compacted' } },
   states: {
     probing: {

@@ -62,7 +62,7 @@ export const raft = setup({
     ),
     mayGrantVote: guardFor<'RequestVoteRequest'>(
       (context, event) =>
-        election.isVoteFree(context, event) && election.isUpToDate(context, event),
+        election.canVoteFor(context, event) && election.isUpToDate(context, event),
     ),
     mayGrantPreVote: guardFor<'PreVoteRequest'>(
       (context, event) => event.term > context.currentTerm && election.isUpToDate(context, event),

@@ -2,11 +2,11 @@
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { appended, conflicted } from '../properties/support/script.js';
-import type { Stage } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 import { proposal } from './entry.js';
 
 /** Returns the entry indexes sent to a server, one list per message. */
-function entriesTo(s1: Stage, to: string): number[][] {
+function entriesTo(s1: ServerHarness, to: string): number[][] {
   const messages = s1.sent('AppendEntriesRequest').filter((sent) => sent.to === to);
   return messages.map(({ message }) => message.entries.map(({ index }) => index));
 }
@@ -31,7 +31,7 @@ const appending: Cases = {
   },
 
   'leader state is reset in each term': (start) => {
-    const s1 = start().asServing().isRead(1);
+    const s1 = start().asServing().receivesRead(1);
     s1.receives(appended({ term: 9, match: 1 })).asLeader();
     expect(s1.context.leadership).toMatchObject({ round: 0, reads: [], durableIndex: 0 });
     for (const progress of Object.values(s1.context.leadership!.progress)) {
@@ -42,7 +42,7 @@ const appending: Cases = {
   'appends proposals to its log with its term (Leader Append-Only)': (start) => {
     const s1 = start({ log: [1, 2] })
       .asServing()
-      .isAsked(5, 6);
+      .receivesCommands(5, 6);
     expect(s1.logTerms).toEqual([1, 2, 3, 3, 3]);
     const proposed = s1.context.log.slice(4, 2);
     expect(proposed).toMatchObject([
@@ -81,7 +81,7 @@ const appending: Cases = {
   'replicates to learners (thesis §4.2.1)': (start) => {
     const s1 = start({ voters: ['S1', 'S2'], learners: ['S3'] })
       .asServing()
-      .isAsked(1);
+      .receivesCommands(1);
     expect(entriesTo(s1, 'S3')).toEqual([[3]]);
   },
 
@@ -106,14 +106,14 @@ const probing: Cases = {
   'probes with one message at a time until the logs match': (start) => {
     const s1 = start().asLeader();
     expect(entriesTo(s1, 'S2')).toEqual([[2]]);
-    s1.isAsked(1);
+    s1.receivesCommands(1);
     expect(entriesTo(s1, 'S2')).toEqual([]);
     s1.receives(appended({ term: 2, match: 2 }));
     expect(entriesTo(s1, 'S2')).toEqual([[3]]);
   },
 
   'recovers from a lost probe with a heartbeat': (start) => {
-    const s1 = start().asLeader().beats();
+    const s1 = start().asLeader().firesHeartbeat();
     expect(s1.sends[0]!.message).toMatchObject({ prevLogIndex: 1, prevLogTerm: 1, entries: [] });
     s1.receives(appended({ term: 2, match: 1 }));
     expect(entriesTo(s1, 'S2')).toEqual([[2]]);
@@ -148,8 +148,8 @@ const probing: Cases = {
 const replicating: Cases = {
   'pipelines messages without waiting for responses': (start) => {
     const s1 = start().asServing();
-    expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([[3]]);
-    expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([[4]]);
+    expect(entriesTo(s1.receivesCommands(1), 'S2')).toEqual([[3]]);
+    expect(entriesTo(s1.receivesCommands(1), 'S2')).toEqual([[4]]);
     expect(s1.sent('AppendEntriesRequest')[0]!.message).toMatchObject({
       prevLogIndex: 3,
       prevLogTerm: 2,
@@ -158,21 +158,21 @@ const replicating: Cases = {
 
   'limits the messages in flight, and sends more after a response': (start) => {
     const s1 = start({ settings: { messagesInFlightMax: 2 } }).asServing();
-    s1.isAsked(1).isAsked(1);
-    expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([]);
-    expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([]);
+    s1.receivesCommands(1).receivesCommands(1);
+    expect(entriesTo(s1.receivesCommands(1), 'S2')).toEqual([]);
+    expect(entriesTo(s1.receivesCommands(1), 'S2')).toEqual([]);
     s1.receives(appended({ term: 2, match: 3 }));
     expect(entriesTo(s1, 'S2')).toEqual([[5, 6]]);
     s1.receives(appended({ term: 2, match: 6 }));
     expect(entriesTo(s1, 'S2')).toEqual([]);
-    expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([[7]]);
+    expect(entriesTo(s1.receivesCommands(1), 'S2')).toEqual([[7]]);
   },
 
   'limits the bytes in flight': (start) => {
     const s1 = start({ settings: { bytesInFlightMax: 100 } }).asServing();
-    expect(entriesTo(s1.isAsked(60), 'S2')).toEqual([[3]]);
-    expect(entriesTo(s1.isAsked(60), 'S2')).toEqual([[4]]);
-    expect(entriesTo(s1.isAsked(1), 'S2')).toEqual([]);
+    expect(entriesTo(s1.receivesCommands(60), 'S2')).toEqual([[3]]);
+    expect(entriesTo(s1.receivesCommands(60), 'S2')).toEqual([[4]]);
+    expect(entriesTo(s1.receivesCommands(1), 'S2')).toEqual([]);
     s1.receives(appended({ term: 2, match: 3 }));
     expect(entriesTo(s1, 'S2')).toEqual([[5]]);
     expect(s1.context.leadership!.progress.S2!.bytesInFlight).toBe(61);
@@ -180,16 +180,22 @@ const replicating: Cases = {
 
   'limits the entries per message': (start) => {
     const s1 = start({ settings: { entriesPerMessageMax: 2 } }).asServing();
-    expect(entriesTo(s1.isAsked(1, 1, 1, 1, 1), 'S2')).toEqual([[3, 4], [5, 6], [7]]);
+    expect(entriesTo(s1.receivesCommands(1, 1, 1, 1, 1), 'S2')).toEqual([[3, 4], [5, 6], [7]]);
   },
 
   'limits the bytes per message, but sends a larger entry alone': (start) => {
     const s1 = start({ settings: { bytesPerMessageMax: 10 } }).asServing();
-    expect(entriesTo(s1.isAsked(5, 5, 1, 30, 9, 2), 'S2')).toEqual([[3, 4], [5], [6], [7], [8]]);
+    expect(entriesTo(s1.receivesCommands(5, 5, 1, 30, 9, 2), 'S2')).toEqual([
+      [3, 4],
+      [5],
+      [6],
+      [7],
+      [8],
+    ]);
   },
 
   'a late response does not lower matchIndex': (start) => {
-    const s1 = start().asServing().isAsked(1).isAsked(1);
+    const s1 = start().asServing().receivesCommands(1).receivesCommands(1);
     s1.receives(appended({ term: 2, match: 4 }));
     s1.receives(appended({ term: 2, match: 3 }));
     expect(s1.context.leadership!.progress.S2).toMatchObject({ matchIndex: 4, nextIndex: 5 });
@@ -204,8 +210,8 @@ const replicating: Cases = {
   },
 
   'resends lost entries when a heartbeat reveals the gap': (start) => {
-    const s1 = start().asServing().isAsked(60).isAsked(60);
-    s1.beats();
+    const s1 = start().asServing().receivesCommands(60).receivesCommands(60);
+    s1.firesHeartbeat();
     expect(s1.sends[0]!.message).toMatchObject({ prevLogIndex: 4, entries: [] });
     s1.receives(conflicted({ term: 2, prevIndex: 4, conflictTerm: 0, conflictIndex: 3 }));
     expect(entriesTo(s1, 'S2')).toEqual([[3, 4]]);
@@ -221,25 +227,31 @@ const replicating: Cases = {
   'a heartbeat uses matchIndex while a large entry is in flight': (start) => {
     const s1 = start({ settings: { bytesPerMessageMax: 10 } })
       .asServing()
-      .isAsked(11);
+      .receivesCommands(11);
     s1.nowMs = 199;
-    expect(s1.beats().sends[0]!.message).toMatchObject({ prevLogIndex: 2, prevLogTerm: 2 });
+    expect(s1.firesHeartbeat().sends[0]!.message).toMatchObject({
+      prevLogIndex: 2,
+      prevLogTerm: 2,
+    });
     s1.receives(appended({ from: 'S3', term: 2, match: 2 }));
     s1.nowMs = 200;
-    expect(s1.beats().sends[0]!.message).toMatchObject({ prevLogIndex: 3, prevLogTerm: 2 });
+    expect(s1.firesHeartbeat().sends[0]!.message).toMatchObject({
+      prevLogIndex: 3,
+      prevLogTerm: 2,
+    });
   },
 
   'a heartbeat uses index 0 if matchIndex was compacted': (start) => {
     const settings = { bytesPerMessageMax: 10, trailingEntriesMax: 0 };
-    const s1 = start({ settings }).asServing().isAsked(11).saves();
+    const s1 = start({ settings }).asServing().receivesCommands(11).saves();
     s1.receives(appended({ from: 'S3', term: 2, match: 3 }));
-    s1.takesSnapshot(3).beats();
+    s1.takesSnapshot(3).firesHeartbeat();
     expect(s1.sends[0]).toMatchObject({ to: 'S2', message: { prevLogIndex: 0, prevLogTerm: 0 } });
   },
 
   'a rejection clears a full window': (start) => {
     const s1 = start({ settings: { messagesInFlightMax: 1, bytesInFlightMax: 10 } }).asServing();
-    s1.isAsked(10).isAsked(10);
+    s1.receivesCommands(10).receivesCommands(10);
     s1.receives(conflicted({ term: 2, prevIndex: 3, conflictTerm: 0, conflictIndex: 3 }));
     expect(entriesTo(s1, 'S2')).toEqual([[3, 4]]);
   },
@@ -247,7 +259,7 @@ const replicating: Cases = {
   'tracks flow control separately for each follower': (start) => {
     const s1 = start().asLeader().saves();
     s1.receives(appended({ from: 'S2', term: 2, match: 2 }));
-    s1.isAsked(1);
+    s1.receivesCommands(1);
     expect(entriesTo(s1, 'S2')).toEqual([[3]]);
     expect(entriesTo(s1, 'S3')).toEqual([]);
     s1.receives(appended({ from: 'S3', term: 2, match: 2 }));

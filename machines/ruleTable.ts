@@ -5,10 +5,15 @@
 import type { AnyStateNode } from 'xstate';
 import type { ServerContext, ServerEvent } from './context.js';
 import type { RuleAction } from './rule.js';
-import { implementationsOf, type Line, linesByEvent, type Made } from './xstateInternals.js';
+import {
+  type BuiltInFunction,
+  implementationsOf,
+  type TransitionDefinition,
+  transitionsByEvent,
+} from './xstateInternals.js';
 
 export interface ResolvedTransition {
-  readonly transition: Line;
+  readonly transition: TransitionDefinition;
   readonly guard: ((args: { context: ServerContext; event: ServerEvent }) => boolean) | undefined;
   /** Undefined unless the transition is targetless with a single rule. XState runs the others. */
   readonly rule: RuleAction['rule'] | undefined;
@@ -17,8 +22,8 @@ export interface ResolvedTransition {
 export type RuleTable = ReadonlyMap<string, readonly ResolvedTransition[]>;
 
 /** An optional hook on a machine, called for each transition that bypasses XState. */
-export interface LineListener {
-  readonly lineTaken?: (transition: Line) => void;
+export interface TransitionListener {
+  readonly onTransition?: (transition: TransitionDefinition) => void;
 }
 
 const tables = new WeakMap<AnyStateNode, RuleTable | undefined>();
@@ -36,7 +41,7 @@ function buildTable(innermost: AnyStateNode): RuleTable | undefined {
   const table = new Map<string, readonly ResolvedTransition[]>();
   for (let state: AnyStateNode | undefined = innermost; state; state = state.parent) {
     if (state.always !== undefined && state.always.length > 0) return undefined;
-    for (const [type, transitions] of linesByEvent(state)) {
+    for (const [type, transitions] of transitionsByEvent(state)) {
       if (type.includes('*')) return undefined;
       const resolved = transitions.map((transition) => resolveTransition(innermost, transition));
       table.set(type, [...(table.get(type) ?? []), ...resolved]);
@@ -45,7 +50,10 @@ function buildTable(innermost: AnyStateNode): RuleTable | undefined {
   return table;
 }
 
-function resolveTransition({ machine }: AnyStateNode, transition: Line): ResolvedTransition {
+function resolveTransition(
+  { machine }: AnyStateNode,
+  transition: TransitionDefinition,
+): ResolvedTransition {
   const { guards, actions } = implementationsOf(machine);
   const guard = typeof transition.guard === 'string' ? guards[transition.guard] : undefined;
   if (transition.guard !== undefined && !isPlainGuard(guard))
@@ -66,6 +74,6 @@ function resolveTransition({ machine }: AnyStateNode, transition: Line): Resolve
 /** Whether a guard can be called directly. XState must evaluate `and`, `or`, `not`, `stateIn`. */
 function isPlainGuard(guard: unknown): boolean {
   if (typeof guard !== 'function') return false;
-  const { guards, stateValue } = guard as Made;
+  const { guards, stateValue } = guard as BuiltInFunction;
   return guards === undefined && stateValue === undefined;
 }

@@ -12,7 +12,7 @@ import {
   chunksTo,
   entriesTo2,
   leaderOfTen,
-  nothingTrails,
+  noTrailingEntries,
   progressOf2,
   sendingTo2,
 } from '../properties/support/snapshotScenes.js';
@@ -51,16 +51,20 @@ const starting: Cases = {
     const s1 = leaderOfTen(start).takesSnapshot(6);
     s1.receives(conflicted({ term: 2, prevIndex: 9, conflictTerm: 1, conflictIndex: 2 }));
     expect(entriesTo2(s1)).toEqual([[10]]);
-    const farAhead = start({ log: [1, 1, 3, 3, 3], settings: nothingTrails, term: 3 }).asLeader();
+    const farAhead = start({
+      log: [1, 1, 3, 3, 3],
+      settings: noTrailingEntries,
+      term: 3,
+    }).asLeader();
     farAhead.isReplicated(['S3']).takesSnapshot(4);
     farAhead.receives(conflicted({ term: 4, prevIndex: 5, conflictTerm: 2, conflictIndex: 3 }));
     expect(chunksTo(farAhead)).toEqual([[4, 0]]);
   },
 
   'compaction immediately starts a transfer to a follower that it leaves behind': (start) => {
-    const s1 = leaderOfTen(start, { ...nothingTrails, messagesInFlightMax: 1 });
+    const s1 = leaderOfTen(start, { ...noTrailingEntries, messagesInFlightMax: 1 });
     s1.receives(appended({ term: 2, match: 9 }));
-    s1.isAsked(1).isAsked(1).saves();
+    s1.receivesCommands(1).receivesCommands(1).saves();
     s1.receives(appended({ from: 'S3', term: 2, match: 11 }));
     s1.receives(appended({ from: 'S3', term: 2, match: 12 }));
     expect(progressOf2(s1)).toMatchObject({ state: 'replicating', nextIndex: 11 });
@@ -149,27 +153,27 @@ const sending: Cases = {
     const s1 = sendingTo2(start).receives(installed({ term: 2, index: 6, offset: 100 }));
     s1.nowMs = 399;
     s1.receives(appended({ from: 'S3', term: 2, match: 10 }));
-    expect(s1.beats().chunks).toEqual([]);
+    expect(s1.firesHeartbeat().chunks).toEqual([]);
     s1.nowMs = 400;
-    expect(chunksTo(s1.beats())).toEqual([[6, 100]]);
-    expect(s1.beats().chunks).toEqual([]);
+    expect(chunksTo(s1.firesHeartbeat())).toEqual([[6, 100]]);
+    expect(s1.firesHeartbeat().chunks).toEqual([]);
     s1.receives(appended({ from: 'S3', term: 2, match: 10 }));
     s1.nowMs = 799;
     s1.receives(appended({ from: 'S3', term: 2, match: 10 }));
-    expect(s1.beats().chunks).toEqual([]);
+    expect(s1.firesHeartbeat().chunks).toEqual([]);
     s1.nowMs = 800;
-    expect(chunksTo(s1.beats())).toEqual([[6, 100]]);
+    expect(chunksTo(s1.firesHeartbeat())).toEqual([[6, 100]]);
   },
 
   'heartbeats continue during a transfer, with prevLogIndex 0': (start) => {
-    const s1 = sendingTo2(start).beats();
+    const s1 = sendingTo2(start).firesHeartbeat();
     const [to2, to3] = s1.sent('AppendEntriesRequest');
     expect(to2).toMatchObject({
       to: 'S2',
       message: { prevLogIndex: 0, prevLogTerm: 0, entries: [], leaderCommit: 10 },
     });
     expect(to3).toMatchObject({ to: 'S3', message: { prevLogIndex: 10, prevLogTerm: 2 } });
-    expect(s1.isRead(1).sent('AppendEntriesRequest')[0]!.message.prevLogIndex).toBe(0);
+    expect(s1.receivesRead(1).sent('AppendEntriesRequest')[0]!.message.prevLogIndex).toBe(0);
   },
 
   'AppendEntries responses below the snapshot do not interrupt the transfer': (start) => {
@@ -185,7 +189,7 @@ const sending: Cases = {
   },
 
   'no entries are sent during a transfer': (start) => {
-    const s1 = sendingTo2(start).isAsked(1).isAsked(1);
+    const s1 = sendingTo2(start).receivesCommands(1).receivesCommands(1);
     expect(entriesTo2(s1)).toEqual([]);
     expect(s1.sends.map(({ to }) => to)).toEqual(['S3']);
   },
@@ -209,8 +213,8 @@ const ending: Cases = {
   },
 
   'a follower that was behind the snapshot counts toward later commits': (start) => {
-    const s1 = start({ voters: ['S1', 'S2'], settings: nothingTrails }).asServing();
-    s1.takesSnapshot(2).isAsked(1).saves();
+    const s1 = start({ voters: ['S1', 'S2'], settings: noTrailingEntries }).asServing();
+    s1.takesSnapshot(2).receivesCommands(1).saves();
     s1.receives(conflicted({ term: 2, prevIndex: 3, conflictTerm: 0, conflictIndex: 1 }));
     s1.receives(appended({ term: 2, match: 2 }));
     expect(s1.context.commitIndex).toBe(2);

@@ -10,7 +10,7 @@ import {
   requestPreVote,
   requestVote,
 } from '../properties/support/script.js';
-import type { Stage } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 
 const electionTimers = (minMs: number, maxMs: number) => [
   { type: 'setTimer', timer: 'election', minMs, maxMs },
@@ -18,7 +18,7 @@ const electionTimers = (minMs: number, maxMs: number) => [
 const defaultTimers = electionTimers(200, 400);
 
 /** Starts another election by winning the pre-vote. No real votes follow. */
-function campaign(s1: Stage): Stage {
+function campaign(s1: ServerHarness): ServerHarness {
   s1.timesOut();
   const { currentTerm: term } = s1.context;
   return s1.receives(preVote({ term, forTerm: term + 1, granted: true }));
@@ -125,7 +125,7 @@ export const slowServers: Cases = {
       { to: 'S3', message: { entries: [] } },
     ]);
     expect(s1.role).toBe('leader');
-    expect(s1.beats().role).toBe('follower');
+    expect(s1.firesHeartbeat().role).toBe('follower');
   },
 
   'a late heartbeat temporarily extends the timeout': (start) => {
@@ -142,11 +142,11 @@ export const slowServers: Cases = {
 
   'check quorum allows extra time for followers with much data in flight': (start) => {
     const s1 = start().asServing();
-    s1.isAsked(4_000_000);
+    s1.receivesCommands(4_000_000);
     s1.nowMs += 600;
-    expect(s1.beats().role).toBe('leader');
+    expect(s1.firesHeartbeat().role).toBe('leader');
     s1.nowMs += 400;
-    expect(s1.beats().role).toBe('follower');
+    expect(s1.firesHeartbeat().role).toBe('follower');
   },
 
   'timeouts are capped at ten times the settings': (start) => {

@@ -6,8 +6,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { start } from '../properties/support/cases.js';
 import { appended } from '../properties/support/script.js';
-import { leaderOfTen, nothingTrails } from '../properties/support/snapshotScenes.js';
-import type { Stage } from '../properties/support/stage.js';
+import { leaderOfTen, noTrailingEntries } from '../properties/support/snapshotScenes.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 import type { Snapshot } from './context.js';
 import type { Effect, StoreChunk } from './effects.js';
 import type { ServerId } from './entry.js';
@@ -25,8 +25,8 @@ interface Delivery {
 
 /** A leader with ten entries, a follower with one, and the network and disk between them. */
 class Transfer {
-  readonly s1: Stage;
-  readonly s2: Stage;
+  readonly s1: ServerHarness;
+  readonly s2: ServerHarness;
   inFlight: Delivery[] = [];
   #pendingWrites: StoreChunk[] = [];
   #file: number[] = [];
@@ -35,7 +35,7 @@ class Transfer {
   #nowMs = 0;
 
   constructor() {
-    this.s1 = leaderOfTen(start, nothingTrails);
+    this.s1 = leaderOfTen(start, noTrailingEntries);
     this.s2 = start({ id: 'S2', log: [1] });
     this.compact(6);
     this.heartbeat();
@@ -53,7 +53,7 @@ class Transfer {
     for (const server of [this.s1, this.s2]) server.nowMs = this.#nowMs;
     // S3 is up to date, and keeps the leader's quorum.
     this.#perform(this.s1.receives(appended({ from: 'S3', term: 2, match: 10 })));
-    this.#perform(this.s1.beats());
+    this.#perform(this.s1.firesHeartbeat());
   }
 
   deliver({ to, message }: Delivery): void {
@@ -84,7 +84,7 @@ class Transfer {
     if (next !== undefined) this.#perform(this.s2.failsToStore(next.base));
   }
 
-  #perform(server: Stage): void {
+  #perform(server: ServerHarness): void {
     const effects: readonly Effect[] = [...server.effects];
     for (const effect of effects) {
       if (effect.type === 'send') this.inFlight.push(effect);

@@ -13,7 +13,7 @@ import {
   chunksTo,
   entriesTo2,
   leaderOfTen,
-  nothingTrails,
+  noTrailingEntries,
   sendingTo2,
 } from '../properties/support/snapshotScenes.js';
 
@@ -30,7 +30,7 @@ const compacting: Cases = {
   'a snapshot can compact the whole log': (start) => {
     const s1 = leaderOfTen(start).takesSnapshot(10);
     expect(s1.context.log).toMatchObject({ lastIndex: 10, lastTerm: 2, length: 0 });
-    s1.isAsked(1);
+    s1.receivesCommands(1);
     expect(s1.logTerms).toEqual([2]);
     expect(s1.context.log.lastIndex).toBe(11);
   },
@@ -73,7 +73,7 @@ const compacting: Cases = {
 
   'compaction works in every role': (start) => {
     const log = [1, 1, 1, 1];
-    const settings = nothingTrails;
+    const settings = noTrailingEntries;
     for (const s1 of [
       start({ log, settings }).asPreCandidate(),
       start({ log, settings }).asCandidate(),
@@ -128,7 +128,7 @@ const retaining: Cases = {
   },
 
   'with two transfers, entries are kept only for the more recent snapshot': (start) => {
-    const s1 = leaderOfTen(start, nothingTrails, fiveServers).takesSnapshot(6);
+    const s1 = leaderOfTen(start, noTrailingEntries, fiveServers).takesSnapshot(6);
     const reject = (from: string) =>
       s1.receives(conflicted({ from, term: 2, prevIndex: 9, conflictTerm: 0, conflictIndex: 2 }));
     reject('S2').takesSnapshot(8);

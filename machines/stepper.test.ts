@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, enqueueActions } from 'xstate';
-import { type Happening, happenings } from '../properties/support/happenings.js';
+import { type EventBuilder, eventHistories } from '../properties/support/happenings.js';
 import { appendEntries, entry, logOfTerms } from '../properties/support/script.js';
 import { noSnapshot, type ServerInput } from './context.js';
 import type { Effect } from './effects.js';
@@ -63,7 +63,7 @@ function traceOf(effects: readonly Effect[], { value, context }: ServerSnapshot)
 describe('the stepper', () => {
   it('yields the same states and effects as an XState actor for random events', () => {
     const rolesAndEvents = new Set<string>();
-    const check = (history: readonly Happening[]) => {
+    const check = (history: readonly EventBuilder[]) => {
       const { actor, takeEffects, ruleCount } = startActor();
       expect(ruleCount).toBeGreaterThan(20);
       const { stepper, effects } = createStepper(input);
@@ -78,7 +78,7 @@ describe('the stepper', () => {
       }
       expect(byStepper).toEqual(byActor);
     };
-    fc.assert(fc.property(happenings, check), { seed: 1, numRuns: 120 });
+    fc.assert(fc.property(eventHistories, check), { seed: 1, numRuns: 120 });
     const eventTypes = 20;
     expect(rolesAndEvents.size).toBe(roles.length * eventTypes);
   });

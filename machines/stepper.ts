@@ -8,7 +8,7 @@
 import type { ServerEvent, ServerInput } from './context.js';
 import type { Effect } from './effects.js';
 import { patchContext } from './patchContext.js';
-import { type LineListener, type RuleTable, ruleTable } from './ruleTable.js';
+import { type RuleTable, ruleTable, type TransitionListener } from './ruleTable.js';
 import { type ServerSnapshot, server } from './server.js';
 import { inertScope, innermostNode, withContext } from './xstateInternals.js';
 
@@ -42,7 +42,7 @@ export function createStepper(
   let snapshot = machine.getInitialSnapshot(scope, input) as ServerSnapshot;
   if (snapshot.status === 'error') throw snapshot.error;
   const initialEffects = effects;
-  const { lineTaken } = machine as LineListener;
+  const { onTransition } = machine as TransitionListener;
   let table = activeRuleTable(snapshot);
   const stepper: Stepper = {
     get snapshot() {
@@ -50,7 +50,7 @@ export function createStepper(
     },
     step(event) {
       effects = [];
-      const fastResult = table && tryFastStep(table, snapshot, event, effects, lineTaken);
+      const fastResult = table && tryFastStep(table, snapshot, event, effects, onTransition);
       if (fastResult !== undefined) snapshot = fastResult;
       else stepper.resume(machine.transition(snapshot, event, scope) as ServerSnapshot);
       return effects;
@@ -78,14 +78,14 @@ function tryFastStep(
   snapshot: ServerSnapshot,
   event: ServerEvent,
   effects: Effect[],
-  lineTaken: LineListener['lineTaken'],
+  onTransition: TransitionListener['onTransition'],
 ): ServerSnapshot | undefined {
   const { context } = snapshot;
   const guardArgs = { context, event };
   for (const { transition: line, guard, rule } of table.get(event.type) ?? []) {
     if (guard !== undefined && !guard(guardArgs)) continue;
     if (rule === undefined) return undefined;
-    lineTaken?.(line);
+    onTransition?.(line);
     const outcome = rule(context, event);
     for (const effect of outcome.effects) effects.push(effect);
     return withContext(snapshot, patchContext(context, outcome.patch));

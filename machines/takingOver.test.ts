@@ -4,9 +4,9 @@
  */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
-import { converse } from '../properties/support/conversation.js';
+import { exchangeMessages } from '../properties/support/conversation.js';
 import { appendEntries, timeoutNow, vote } from '../properties/support/script.js';
-import type { Stage } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/stage.js';
 
 const timeoutNowCases: Cases = {
   'TimeoutNow starts an election immediately, without a pre-vote': (start) => {
@@ -76,17 +76,21 @@ const timeoutNowCases: Cases = {
 
 const clusterCases: Cases = {
   'the target wins votes despite stickiness (thesis §4.2.3)': (start) => {
-    const [s1, s2, s3] = ['S1', 'S2', 'S3'].map((id) => start({ id })) as [Stage, Stage, Stage];
-    converse(s1.asLeader(), s2, s3);
-    converse(s1.isAsked(1), s2, s3);
-    converse(s1.isToHandOver('S3'), s2, s3);
+    const [s1, s2, s3] = ['S1', 'S2', 'S3'].map((id) => start({ id })) as [
+      ServerHarness,
+      ServerHarness,
+      ServerHarness,
+    ];
+    exchangeMessages(s1.asLeader(), s2, s3);
+    exchangeMessages(s1.receivesCommands(1), s2, s3);
+    exchangeMessages(s1.requestsTransfer('S3'), s2, s3);
     expect([s1, s2, s3].map(({ role }) => role)).toEqual(['follower', 'follower', 'leader']);
     expect(s3.value).toEqual({ leader: 'serving' });
     for (const server of [s1, s2, s3]) expect(server.logTerms).toEqual([1, 2, 2, 3]);
   },
 
   'the old leader can be re-elected after a failed transfer': (start) => {
-    const s1 = start().asServing().isToHandOver('S3');
+    const s1 = start().asServing().requestsTransfer('S3');
     s1.receives(vote({ from: 'S3', term: 3, granted: false }));
     expect(s1.role).toBe('follower');
     expect(s1.asServing().context.currentTerm).toBe(4);

@@ -1,6 +1,6 @@
 /** Terms: every role adopts a newer term from any message, and never an older one (§5.1). */
 import { expect } from 'vitest';
-import { type Case, type Cases, runCases } from '../properties/support/cases.js';
+import { type Cases, type ProtocolCase, runCases } from '../properties/support/cases.js';
 import {
   appendEntries,
   appended,
@@ -11,11 +11,11 @@ import {
   requestVote,
   vote,
 } from '../properties/support/script.js';
-import type { Stage, Start } from '../properties/support/stage.js';
+import type { ServerHarness, StartServer } from '../properties/support/stage.js';
 import type { Message } from './messages.js';
 
 /** Factories for a server in each role and substate, in term 4. */
-const serversByState: Readonly<Record<string, (start: Start) => Stage>> = {
+const serversByState: Readonly<Record<string, (start: StartServer) => ServerHarness>> = {
   follower: (start) => start({ term: 4, votedFor: 'S3' }),
   'follower of a leader': (start) => start({ term: 4 }).receives(appendEntries({ term: 4 })),
   'pre-candidate': (start) => start({ term: 4 }).asPreCandidate(),
@@ -43,11 +43,11 @@ const messagesByName: Readonly<Record<string, (term: number) => Message>> = {
   'InstallSnapshotResponse of a chunk': (term) => installed({ term, index: 9, offset: 10 }),
 };
 
-type Check = (s1: Stage, message: (term: number) => Message) => void;
+type Check = (s1: ServerHarness, message: (term: number) => Message) => void;
 
 /** Builds one case per message, which delivers it to a server in each state. */
 function forEachMessage(title: (message: string) => string, check: Check): Cases {
-  const cases: Record<string, Case> = {};
+  const cases: Record<string, ProtocolCase> = {};
   for (const [name, message] of Object.entries(messagesByName)) {
     cases[title(name)] = (start) => {
       for (const createServer of Object.values(serversByState)) {

@@ -80,13 +80,13 @@ export const timers: Cases = {
   'a new leader stops the election timer and starts the heartbeat timer': (start) => {
     const s1 = start().asLeader();
     expect(s1.timers).toEqual([{ type: 'clearTimer', timer: 'election' }, heartbeatTimer]);
-    expect(s1.beats().timers).toEqual([heartbeatTimer]);
+    expect(s1.firesHeartbeat().timers).toEqual([heartbeatTimer]);
   },
 
   'each heartbeat goes to every follower (§5.2)': (start) => {
     const s1 = start({ voters: ['S1', 'S2'], learners: ['S3'] })
       .asServing()
-      .beats();
+      .firesHeartbeat();
     expect(s1.sends).toMatchObject([
       { to: 'S2', message: { term: 2, prevLogIndex: 2, prevLogTerm: 2, entries: [] } },
       { to: 'S3', message: { term: 2, prevLogIndex: 2, prevLogTerm: 2, entries: [] } },
@@ -94,9 +94,9 @@ export const timers: Cases = {
   },
 
   'a heartbeat does not wait for pending entry writes': (start) => {
-    const s1 = start().asServing().isAsked(1);
+    const s1 = start().asServing().receivesCommands(1);
     const pendingWrite = s1.context.writeNumber;
-    for (const { awaits } of s1.beats().sends) expect(awaits).toBeLessThan(pendingWrite);
+    for (const { awaits } of s1.firesHeartbeat().sends) expect(awaits).toBeLessThan(pendingWrite);
   },
 };
 

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { requestPreVote, requestVote } from '../properties/support/script.js';
-import type { Stage, Start } from '../properties/support/stage.js';
+import type { ServerHarness, StartServer } from '../properties/support/stage.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 
@@ -24,15 +24,15 @@ function forEachCandidateLog(check: (log: (typeof candidateLogs)[number]) => voi
 }
 
 /** Servers in each role, in term 3, whose log ends at index 3 with an entry of term 2. */
-const voter = (start: Start) => start({ log: [1, 1, 2], term: 3 });
-const candidate = (start: Start) => start({ log: [1, 1, 2], term: 2 }).asCandidate();
-const leader = (start: Start) => start({ log: [1, 1, 2], term: 2 }).asLeader();
+const voter = (start: StartServer) => start({ log: [1, 1, 2], term: 3 });
+const candidate = (start: StartServer) => start({ log: [1, 1, 2], term: 2 }).asCandidate();
+const leader = (start: StartServer) => start({ log: [1, 1, 2], term: 2 }).asLeader();
 
 const granted = { type: 'RequestVoteResponse', voteGranted: true };
 const rejected = { type: 'RequestVoteResponse', voteGranted: false };
 
 /** Asserts that a pre-vote request changes no state and starts no write or timer. */
-function expectNoStateChange(server: Stage, sendRequest: () => void) {
+function expectNoStateChange(server: ServerHarness, sendRequest: () => void) {
   const { value, context } = server;
   sendRequest();
   expect(server.value).toEqual(value);

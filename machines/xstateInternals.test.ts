@@ -25,7 +25,7 @@ const work = fromPromise(async () => 1);
 
 /** Steps a machine without an actor, and returns its snapshots and executed actions. */
 function stepOnce(machine: AnyStateMachine, type = 'go') {
-  const performed: internals.Performed[] = [];
+  const performed: internals.ExecutedAction[] = [];
   const scope = internals.inertScope(machine, undefined, (action) => performed.push(action));
   const before = machine.getInitialSnapshot(scope);
   const after = machine.transition(before, { type }, scope);
@@ -50,7 +50,7 @@ describe('XState internals: machines and snapshots', () => {
     });
     const { scope, before } = stepOnce(machine);
     const taken: unknown[] = [];
-    internals.onLinesTaken(scope, (transitions) =>
+    internals.onTransitionsTaken(scope, (transitions) =>
       taken.push(...transitions.map((transition) => transition.eventType)),
     );
     machine.transition(before, { type: 'go' }, scope);
@@ -94,12 +94,12 @@ describe('XState internals: machines and snapshots', () => {
       on: { go: 'b' },
     } as const;
     const machine = createMachine({ id: 'm', initial: 'a', states: { a, b: {} } });
-    expect(internals.remembered(stepOnce(machine).after)).toEqual({ 'm.a.back': ['m.a.x'] });
+    expect(internals.historyStateIds(stepOnce(machine).after)).toEqual({ 'm.a.back': ['m.a.x'] });
   });
 
   it('`transitions` maps event types to transitions, with their `delay`', () => {
     const machine = createMachine({ id: 'm', after: { 5: { actions: 'pay' } } });
-    expect(internals.linesByEvent(machine.root).get('xstate.after.5.m')).toMatchObject([
+    expect(internals.transitionsByEvent(machine.root).get('xstate.after.5.m')).toMatchObject([
       { eventType: 'xstate.after.5.m', actions: ['pay'], delay: 5, reenter: false },
     ]);
   });
@@ -128,7 +128,7 @@ describe('XState internals: machines and snapshots', () => {
 });
 
 describe('XState internals: built-in actions, guards and events', () => {
-  const { ownActions } = internals;
+  const { builtInActionTypes } = internals;
   const event = { type: 'on' };
 
   it.each([
@@ -144,9 +144,9 @@ describe('XState internals: built-in actions, guards and events', () => {
   ] as const)(
     'the action `%s` exposes its type, its arguments and `resolve`',
     (name, action, parts) => {
-      expect({ ...(action as object) }).toMatchObject({ type: ownActions[name], ...parts });
-      expect(internals.isOwnAction(action)).toBe(true);
-      expect(internals.isOwnAction(() => {})).toBe(false);
+      expect({ ...(action as object) }).toMatchObject({ type: builtInActionTypes[name], ...parts });
+      expect(internals.isBuiltInAction(action)).toBe(true);
+      expect(internals.isBuiltInAction(() => {})).toBe(false);
     },
   );
 
@@ -155,15 +155,15 @@ describe('XState internals: built-in actions, guards and events', () => {
     const go = { actions: [cancel('later'), emit(event), spawn] as never };
     const machine = createMachine({ on: { go } }, { actors: { work } });
     expect(stepOnce(machine).performed).toMatchObject([
-      { type: ownActions.cancel, params: { sendId: 'later' } },
-      { type: ownActions.emit, params: { event } },
-      { type: ownActions.spawnChild, params: { src: 'work', id: 'job', input: 3 } },
+      { type: builtInActionTypes.cancel, params: { sendId: 'later' } },
+      { type: builtInActionTypes.emit, params: { event } },
+      { type: builtInActionTypes.spawnChild, params: { src: 'work', id: 'job', input: 3 } },
     ]);
   });
 
   it('`and`, `or`, `not` and `stateIn` expose `name`, `guards` and `stateValue`', () => {
     const parts = (guard: unknown) => {
-      const { name, guards, stateValue } = guard as internals.Made;
+      const { name, guards, stateValue } = guard as internals.BuiltInFunction;
       return [name, guards ?? stateValue];
     };
     expect(parts(and(['a', 'b']))).toEqual(['and', ['a', 'b']]);
@@ -176,22 +176,24 @@ describe('XState internals: built-in actions, guards and events', () => {
     const invoke = { id: 'job', src: work, onDone: 'b', onError: 'b', onSnapshot: 'b' };
     const a = { initial: 'x', states: { x: {} }, invoke, onDone: 'b', after: { state: 'b' } };
     const machine = createMachine({ id: 'm', initial: 'a', states: { a, b: {} } } as never);
-    const types = [...internals.linesByEvent(machine.root.states['a']!).keys()];
-    expect(types.map(internals.ownEvent)).toEqual([
+    const types = [...internals.transitionsByEvent(machine.root.states['a']!).keys()];
+    expect(types.map(internals.parseBuiltInEvent)).toEqual([
       { kind: 'done', about: 'm.a', isOfActor: false },
       { kind: 'done', about: 'job', isOfActor: true },
       { kind: 'error', about: 'job', isOfActor: true },
       { kind: 'snapshot', about: 'job', isOfActor: true },
       { kind: 'after', about: 'state.m.a', isOfActor: false },
     ]);
-    expect(internals.ownEvent('done')).toBeUndefined();
+    expect(internals.parseBuiltInEvent('done')).toBeUndefined();
   });
 
   it('unnamed invocations get `xstate.invoke.…` as source and their index as id', () => {
     const { root } = createMachine({ id: 'm', invoke: [{ src: 'work' }, { src: work }] } as never);
     expect(root.invoke.map(({ src }) => internals.isInline(src))).toEqual([false, true]);
-    expect(root.invoke.map(({ id }) => id)).toEqual([0, 1].map((n) => internals.idByPlace('m', n)));
-    expect(internals.invokedBy(root)).toEqual(['work', work]);
+    expect(root.invoke.map(({ id }) => id)).toEqual(
+      [0, 1].map((n) => internals.defaultInvokeId('m', n)),
+    );
+    expect(internals.invokedSources(root)).toEqual(['work', work]);
   });
 
   it('promise logic finishes on `xstate.promise.resolve`', () => {

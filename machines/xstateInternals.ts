@@ -14,7 +14,7 @@ import {
 } from 'xstate';
 
 /** An action as XState passes it to the action executor. */
-export interface Performed {
+export interface ExecutedAction {
   readonly type: string;
   readonly params?: unknown;
 }
@@ -26,7 +26,7 @@ export interface Performed {
 export function inertScope(
   machine: AnyStateMachine,
   input: unknown,
-  perform: (action: Performed) => void,
+  perform: (action: ExecutedAction) => void,
 ): AnyActorScope {
   const self = createActor(machine, { input });
   const scope: Partial<AnyActorScope> = {
@@ -44,7 +44,7 @@ export function inertScope(
 }
 
 /** Reports the transitions of every microstep in a scope, including eventless ones. */
-export function onLinesTaken(
+export function onTransitionsTaken(
   { system }: Pick<AnyActorScope, 'system'>,
   listener: (transitions: readonly AnyTransitionDefinition[]) => void,
 ): void {
@@ -103,7 +103,7 @@ export function withContext<S extends { readonly context: unknown }>(
 }
 
 /** Returns the state ids that a snapshot has recorded for each history state. */
-export function remembered(snapshot: object): Readonly<Record<string, readonly string[]>> {
+export function historyStateIds(snapshot: object): Readonly<Record<string, readonly string[]>> {
   const { historyValue } = snapshot as {
     readonly historyValue: Readonly<Record<string, readonly { readonly id: string }[]>>;
   };
@@ -112,7 +112,7 @@ export function remembered(snapshot: object): Readonly<Record<string, readonly s
 }
 
 /** A transition as XState stores it. */
-export interface Line {
+export interface TransitionDefinition {
   readonly eventType: string;
   readonly target: readonly AnyStateNode[] | undefined;
   readonly actions: readonly unknown[];
@@ -124,8 +124,10 @@ export interface Line {
 }
 
 /** Returns a state's transitions by event type. May throw, as XState resolves targets lazily. */
-export function linesByEvent({ transitions }: AnyStateNode): ReadonlyMap<string, readonly Line[]> {
-  return transitions as ReadonlyMap<string, readonly Line[]>;
+export function transitionsByEvent({
+  transitions,
+}: AnyStateNode): ReadonlyMap<string, readonly TransitionDefinition[]> {
+  return transitions as ReadonlyMap<string, readonly TransitionDefinition[]>;
 }
 
 type ByName = Readonly<Record<string, unknown>>;
@@ -147,7 +149,7 @@ export function reconfigured(machine: AnyStateMachine, changes: object): AnyStat
 }
 
 /** The type strings of XState's built-in actions. */
-export const ownActions = {
+export const builtInActionTypes = {
   assign: 'xstate.assign',
   cancel: 'xstate.cancel',
   emit: 'xstate.emit',
@@ -160,7 +162,7 @@ export const ownActions = {
 } as const;
 
 /** The parameters that built-in actions are executed with. Each action uses a subset. */
-export interface OwnParams {
+export interface BuiltInActionParams {
   /** Used by `raise` and `emit`. */
   readonly event: EventObject;
   /** Used by `raise` and `spawnChild`. */
@@ -175,7 +177,7 @@ export interface OwnParams {
 }
 
 /** A built-in action or guard: a function that carries its creator's arguments as properties. */
-export interface Made {
+export interface BuiltInFunction {
   readonly type?: unknown;
   readonly name?: unknown;
   readonly event?: unknown;
@@ -197,7 +199,7 @@ export interface Made {
 }
 
 /** Whether an action is built into XState rather than a user's function. */
-export function isOwnAction(action: unknown): boolean {
+export function isBuiltInAction(action: unknown): boolean {
   return (action as { readonly resolve?: unknown }).resolve !== undefined;
 }
 
@@ -212,7 +214,7 @@ export interface BuiltInEvent {
 const builtInEventPattern = /^xstate\.(?:(after|snapshot)|(done|error)\.(actor|state))\.(.+)$/su;
 
 /** Parses the type of a built-in event. Returns undefined for user events. */
-export function ownEvent(type: string): BuiltInEvent | undefined {
+export function parseBuiltInEvent(type: string): BuiltInEvent | undefined {
   const [, plainKind, completionKind, subjectType, subjectId = ''] =
     builtInEventPattern.exec(type) ?? [];
   const kind = (plainKind ?? completionKind) as BuiltInEvent['kind'] | undefined;
@@ -226,12 +228,12 @@ export function isInline(source: unknown): boolean {
 }
 
 /** Returns the id that XState generates for a state's unnamed invocation at `index`. */
-export function idByPlace(stateId: string, index: number): string {
+export function defaultInvokeId(stateId: string, index: number): string {
   return `${index}.${stateId}`;
 }
 
 /** Returns the `src` of each invocation of a state, as written: logic or a name. */
-export function invokedBy({ config }: AnyStateNode): readonly unknown[] {
+export function invokedSources({ config }: AnyStateNode): readonly unknown[] {
   const { invoke = [] } = config as { readonly invoke?: InvokeConfig | readonly InvokeConfig[] };
   return [invoke].flat().map(({ src }) => src);
 }

@@ -5,9 +5,9 @@ import { assign, setup } from 'xstate';
 import type { Applied } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import { activity } from '../services/replicated/activities/activity.js';
-import type { DoWork } from '../services/replicated/activities/activityRunner.js';
+import type { ActivityExecutor } from '../services/replicated/activities/activityRunner.js';
 import type { Instances } from '../services/replicated/instances.js';
-import { doingWork, replicate } from '../services/replicated/replicate.js';
+import { activityExecutorOption, replicate } from '../services/replicated/replicate.js';
 import type { FaultWindow } from '../sim/faults/fault.js';
 import type { Law, Watch } from '../sim/law.js';
 import { benign } from '../sim/schedule.js';
@@ -80,7 +80,7 @@ class Recorder {
   readonly instances = new Map<ServerId, Instances>();
 
   readonly machines = (id: ServerId) => {
-    const doWork: DoWork = (_, { input, token, signal }, done, clock) => {
+    const doWork: ActivityExecutor = (_, { input, token, signal }, done, clock) => {
       const parcel = input as Parcel;
       this.executions.push({ server: id, parcel, token });
       // Durations vary, and some executions fail.
@@ -90,7 +90,7 @@ class Recorder {
         done(hasFailed ? { error: new Error('not at home') } : { output: parcel.number });
       });
     };
-    const options = { traps: true, compareEveryMs: 200, [doingWork]: doWork };
+    const options = { traps: true, compareEveryMs: 200, [activityExecutorOption]: doWork };
     const stateMachine = replicate({ courier }, options)(id);
     this.instances.set(id, stateMachine as unknown as Instances);
     return stateMachine;

@@ -3,7 +3,7 @@
  * violation, and at the same depth it finds none in the unmodified machine.
  */
 import { describe, expect, it } from 'vitest';
-import type { EventOf, Outcome, ServerContext } from '../machines/context.js';
+import type { EventOf, RuleResult, ServerContext } from '../machines/context.js';
 import { rule } from '../machines/rule.js';
 import * as election from '../machines/rules/election.js';
 import type { server } from '../machines/server.js';
@@ -11,7 +11,7 @@ import { type ExploreOptions, explore } from '../sim/explore/explore.js';
 import { benign } from '../sim/schedule.js';
 import { allMutants } from './mutants/allMutants.js';
 import { provide } from './mutants/mutant.js';
-import { busy, start } from './support/busyRun.js';
+import { busySchedule, start } from './support/busyRun.js';
 
 function machineOf(id: string): typeof server {
   return allMutants.find((mutant) => mutant.id === id)!.machine!;
@@ -20,7 +20,7 @@ function machineOf(id: string): typeof server {
 /** B5: a leader or candidate grants a vote to another server in its own term. */
 const doubleVotingMachine = provide({ actions: { refuseVote: rule(grantSecondVote) } });
 
-function grantSecondVote(context: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
+function grantSecondVote(context: ServerContext, event: EventOf<'RequestVoteRequest'>): RuleResult {
   const isOwnTerm = event.term === context.currentTerm && context.votedFor === context.id;
   if (!isOwnTerm || !election.isUpToDate(context, event))
     return election.refuseVote(context, event);
@@ -149,7 +149,7 @@ describe('from the state of a simulation', () => {
   }
 
   it('continues the run: its leader commits, and another is elected', () => {
-    const { from, others } = stableState(start({ ...busy, servers: 3 }), 1_500);
+    const { from, others } = stableState(start({ ...busySchedule, servers: 3 }), 1_500);
     const [a = '', b = ''] = others;
     const prefix = electionOf(a, b);
     const { violation, sometimes } = explore({

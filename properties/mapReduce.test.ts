@@ -4,13 +4,13 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type BadRecord, inputPlaces } from '../services/mapReduce/simulatedFiles.fixture.js';
+import { type BadRecord, inputPositions } from '../services/mapReduce/simulatedFiles.fixture.js';
 import {
+  checkJob,
   type JobSchedule,
-  jobFlaw,
-  type Mishap,
   type SimulatedEnd,
   simulateJob,
+  type WorkerFault,
 } from '../services/mapReduce/simulatedJob.fixture.js';
 import type { Fault, FaultWindow } from '../sim/faults/fault.js';
 
@@ -19,7 +19,7 @@ const reduceTasks = 3;
 
 const at = fc.nat(6_000);
 const worker = fc.nat(2);
-const workerFault: fc.Arbitrary<Mishap> = fc.oneof(
+const workerFault: fc.Arbitrary<WorkerFault> = fc.oneof(
   fc.record({ kind: fc.constant('dies' as const), worker, at }),
   fc.record({ kind: fc.constant('stands' as const), worker, at, dur: fc.nat(5_000) }),
   fc.record({ kind: fc.constant('repeats' as const), worker, at }),
@@ -49,7 +49,7 @@ const kind = fc.constantFrom<BadRecord['kind']>('throws', 'ends', 'throwsOnce');
 /** Schedules whose input has records that make the map function fail. */
 const withBadRecords: fc.Arbitrary<JobSchedule> = fc
   .record({
-    positions: fc.shuffledSubarray([...inputPlaces], { minLength: 1, maxLength: 3 }),
+    positions: fc.shuffledSubarray([...inputPositions], { minLength: 1, maxLength: 3 }),
     kinds: fc.tuple(kind, kind, kind),
     isSkipping: fc.boolean(),
     jobSchedule: schedule,
@@ -75,7 +75,7 @@ describe('a job', () => {
     await fc.assert(
       fc.asyncProperty(schedule, async (jobSchedule) => {
         const end = await simulateJob(jobSchedule);
-        expect(jobFlaw(end)).toBeUndefined();
+        expect(checkJob(end)).toBeUndefined();
         const { context, done } = end;
         seen.reissued += context.reissues;
         seen.doneTwice += done.mapping - mapTasks + done.reducing - reduceTasks;
@@ -93,7 +93,7 @@ describe('a job', () => {
     await fc.assert(
       fc.asyncProperty(withBadRecords, async (jobSchedule) => {
         const end = await simulateJob(jobSchedule, { untilMs: 120_000 });
-        expect(jobFlaw(end, jobSchedule)).toBeUndefined();
+        expect(checkJob(end, jobSchedule)).toBeUndefined();
         seen.leftOut += end.context.skipped.length;
         seen.failed += Number(end.state === 'failed');
       }),
@@ -120,7 +120,7 @@ describe('a job', () => {
       const outage = { at: at + 300, dur: 800, fault: { kind: 'crashAll', everyMs: 0 } } as const;
       const leader = { at, dur: 200, fault: { kind: 'crash', server: 'leader' } } as const;
       const end = await simulateJob({ ...faultFree, windows: [leader, outage] });
-      expect(jobFlaw(end)).toBeUndefined();
+      expect(checkJob(end)).toBeUndefined();
       const times = [at, outage.at, outage.at + outage.dur];
       expect(times.map((ms) => phaseAt(end, ms))).toEqual([phase, phase, phase]);
     });

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { Job } from '../services/mapReduce/job/job.js';
 import { mapReduceMutants } from '../services/mapReduce/mapReduceMutants.fixture.js';
 import {
+  checkJob,
   type JobSchedule,
-  jobFlaw,
   simulateJob,
 } from '../services/mapReduce/simulatedJob.fixture.js';
 
@@ -43,7 +43,7 @@ async function firstViolation(machine?: Job): Promise<string | undefined> {
   for (const schedule of [...withWorkerFaults, ...withBadRecords]) {
     const untilMs = schedule.bad === undefined ? 30_000 : 10_000;
     const end = await simulateJob(schedule, { untilMs, ...(machine && { machine }) });
-    const violation = jobFlaw(end, schedule);
+    const violation = checkJob(end, schedule);
     if (violation !== undefined) return violation;
   }
   return undefined;

@@ -27,7 +27,7 @@ import { replication } from '../machines/replication.test.js';
 import { sendingSnapshots } from '../machines/sendingSnapshots.test.js';
 import { type Role, server } from '../machines/server.js';
 import { slowServers } from '../machines/slowServers.test.js';
-import { snapshotPieces } from '../machines/snapshotPieces.test.js';
+import { snapshotChunks } from '../machines/snapshotPieces.test.js';
 import { snapshots } from '../machines/snapshots.test.js';
 import { stickiness } from '../machines/stickiness.test.js';
 import { takingOver } from '../machines/takingOver.test.js';
@@ -35,28 +35,28 @@ import { terms } from '../machines/terms.test.js';
 import { timers } from '../machines/timers.test.js';
 import { transfers } from '../machines/transfer.test.js';
 import { votes } from '../machines/votes.test.js';
-import { notNeeded } from './mutants/notNeeded.js';
+import { redundantParts } from './mutants/notNeeded.js';
 import type { Cases } from './support/cases.js';
 import {
   type ChartMutant,
-  type State,
+  type StateConfig,
   type TransitionConfig,
   transitionListOf,
   withoutOneField,
   withoutOnePart,
 } from './support/chartMutants.js';
 import { sampleOf, triesAll } from './support/extent.js';
-import { type Given, Stage, type Start } from './support/stage.js';
+import { ServerHarness, type ServerSetup, type StartServer } from './support/stage.js';
 
-const roles: Readonly<Record<Role, State>> = { follower, preCandidate, candidate, leader };
+const roles: Readonly<Record<Role, StateConfig>> = { follower, preCandidate, candidate, leader };
 
 /** The root state, whose transitions apply in every role. */
-const everyRole = server.config as unknown as State;
+const everyRole = server.config as unknown as StateConfig;
 
 /** Builds a server with some role charts replaced. An endless eventless loop throws. */
 function serverWith(
-  overrides: Partial<Record<Role, State>>,
-  inEveryRole: State['on'] = everyRole.on,
+  overrides: Partial<Record<Role, StateConfig>>,
+  inEveryRole: StateConfig['on'] = everyRole.on,
 ): typeof server {
   return raft.createMachine({
     id: 'raft',
@@ -69,19 +69,19 @@ function serverWith(
 }
 
 /** Returns all role charts, with `replacement` in place of the shared `updateTerm` transition. */
-function withOtherUpdateTerm(replacement: TransitionConfig): Record<Role, State> {
+function withOtherUpdateTerm(replacement: TransitionConfig): Record<Role, StateConfig> {
   const replaceIn = (transitions: string | TransitionConfig | readonly TransitionConfig[]) =>
     transitionListOf(transitions).map((transition) =>
       (transition as unknown) === updateTerm ? replacement : transition,
     );
-  const replaceInRole = ([name, role]: [string, State]) => {
+  const replaceInRole = ([name, role]: [string, StateConfig]) => {
     const on = Object.entries(role.on!).map(([event, transitions]) => [
       event,
       replaceIn(transitions),
     ]);
     return [name, { ...role, on: Object.fromEntries(on) }];
   };
-  return Object.fromEntries(Object.entries(roles).map(replaceInRole)) as Record<Role, State>;
+  return Object.fromEntries(Object.entries(roles).map(replaceInRole)) as Record<Role, StateConfig>;
 }
 
 const topics: readonly Cases[] = [
@@ -106,14 +106,14 @@ const topics: readonly Cases[] = [
   snapshots,
   sendingSnapshots,
   installSnapshots,
-  snapshotPieces,
+  snapshotChunks,
   diskConditions,
   slowServers,
 ];
 const cases = topics.flatMap((topic) => Object.values(topic));
 
 function isKilled(machine: typeof server): boolean {
-  const start: Start = (setup?: Given) => new Stage(setup, machine);
+  const start: StartServer = (setup?: ServerSetup) => new ServerHarness(setup, machine);
   const failingIndex = cases.findIndex((play) => {
     try {
       play(start);
@@ -130,8 +130,8 @@ function isKilled(machine: typeof server): boolean {
 
 /** Returns the descriptions of the mutants that no case kills. */
 const survivorsOf = (
-  mutants: readonly ChartMutant<State>[],
-  machineOf: (rest: State) => typeof server,
+  mutants: readonly ChartMutant<StateConfig>[],
+  machineOf: (rest: StateConfig) => typeof server,
 ) => mutants.filter(({ rest }) => !isKilled(machineOf(rest))).map(({ lacks }) => lacks);
 
 describe('Removing any part of the charts fails some case', () => {
@@ -143,9 +143,11 @@ describe('Removing any part of the charts fails some case', () => {
     it(`in the chart of the ${role}`, () => {
       const mutants = sampleOf([...withoutOnePart(roles[role])], 6);
       const removedParts = new Set(mutants.map(({ lacks }) => lacks));
-      const redundant = Object.keys(notNeeded[role]).filter((lacks) => removedParts.has(lacks));
+      const redundant = Object.keys(redundantParts[role]).filter((lacks) =>
+        removedParts.has(lacks),
+      );
       expect(survivorsOf(mutants, (rest) => serverWith({ [role]: rest }))).toEqual(redundant);
-      if (triesAll) expect(redundant).toEqual(Object.keys(notNeeded[role]));
+      if (triesAll) expect(redundant).toEqual(Object.keys(redundantParts[role]));
     });
   }
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { assign, emit, raise, setup } from 'xstate';
 import type { Applied } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
-import type { InstanceAnswer, InstanceCommand } from '../services/replicated/instanceCommand.js';
+import type { InstanceCommand, InstanceResult } from '../services/replicated/instanceCommand.js';
 import { replicate } from '../services/replicated/replicate.js';
 import { now, random } from '../services/replicated/validation/stepContext.js';
 import type { Law, Watch } from '../sim/law.js';
@@ -166,7 +166,7 @@ class BellWatch implements Watch {
     }
   }
 
-  #checkBell(instanceKey: string, { snapshot }: InstanceAnswer, term: number): string | undefined {
+  #checkBell(instanceKey: string, { snapshot }: InstanceResult, term: number): string | undefined {
     const { set, rung } = snapshot.context as unknown as { set: number; rung: Ring[] };
     const terms = this.#terms.get(instanceKey) ?? [];
     this.#terms.set(instanceKey, terms);
@@ -203,8 +203,8 @@ function errorOf(outcome: Applied['outcome']): string | undefined {
 }
 
 function resultOf(outcome: Extract<Applied['outcome'], { type: 'done' | 'answered' }>) {
-  if (outcome.type === 'done') return outcome.value as InstanceAnswer;
-  return JSON.parse(decodeUtf8(outcome.answer.bytes)) as InstanceAnswer;
+  if (outcome.type === 'done') return outcome.value as InstanceResult;
+  return JSON.parse(decodeUtf8(outcome.answer.bytes)) as InstanceResult;
 }
 
 describe('replicated statecharts', () => {

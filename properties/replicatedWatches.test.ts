@@ -5,7 +5,7 @@ import { assign, emit, setup } from 'xstate';
 import { jsonCodec } from '../actors/applying/stateMachine.js';
 import { WatchRequests } from '../actors/client/watchRequests.js';
 import type { ServerId } from '../machines/entry.js';
-import type { Update } from '../services/replicated/changes/watchable.js';
+import type { InstanceUpdate } from '../services/replicated/changes/watchable.js';
 import type { InstanceChanges } from '../services/replicated/instanceCommand.js';
 import type { Instances } from '../services/replicated/instances.js';
 import { pack } from '../services/replicated/packing/pack.js';
@@ -13,7 +13,7 @@ import { replicate } from '../services/replicated/replicate.js';
 import { ClientPort } from '../sim/clients/clientPort.js';
 import { benign, type Schedule } from '../sim/schedule.js';
 import { Simulation } from '../sim/simulation.js';
-import { rightClock } from '../sim/time/rightClock.js';
+import { exactClock } from '../sim/time/rightClock.js';
 import { schedules } from './search/schedules.js';
 
 const lamp = setup({
@@ -63,7 +63,7 @@ const sometimes = {
 /** Records the changes to the instance that any server reports during a run. */
 class ChangeRecorder {
   /** The changes by version. */
-  readonly #changes = new Map<number, Update>();
+  readonly #changes = new Map<number, InstanceUpdate>();
   /** Changes of the same version that differ between servers. */
   readonly conflicts: unknown[] = [];
 
@@ -75,11 +75,11 @@ class ChangeRecorder {
     return stateMachine;
   };
 
-  get changes(): readonly Update[] {
+  get changes(): readonly InstanceUpdate[] {
     return [...this.#changes.values()].toSorted((a, b) => a.version - b.version);
   }
 
-  #changed(update: Update): void {
+  #changed(update: InstanceUpdate): void {
     // The initial state and a restored snapshot are not changes.
     if (update.isCompacted === true || update.version === 0) return;
     const recorded = this.#changes.get(update.version);
@@ -93,7 +93,7 @@ class ChangeRecorder {
   }
 }
 
-function hasOnlyState({ emitted, rejected }: Update): boolean {
+function hasOnlyState({ emitted, rejected }: InstanceUpdate): boolean {
   return emitted.length === 0 && rejected === undefined;
 }
 
@@ -111,11 +111,11 @@ function watchIn(
   const { clock, network } = simulation.surroundings;
   const moved = () => sometimes['a watch moved to another server']++;
   const port = new ClientPort({ client, servers, clock, network, sending: () => {}, moved });
-  const watches = new WatchRequests({ port, clock: rightClock(clock) });
+  const watches = new WatchRequests({ port, clock: exactClock(clock) });
   const responses: WatchResponse[] = [];
   const poll = (after?: number) => {
     const query = { machine: 'lamp', key, watch: true, after };
-    watches.ask(jsonCodec.encode(query), (outcome) => {
+    watches.add(jsonCodec.encode(query), (outcome) => {
       if (outcome.type !== 'done') throw new Error(JSON.stringify(outcome));
       const answer = jsonCodec.decode(outcome.bytes) as InstanceChanges;
       responses.push({ after, answer });
@@ -126,7 +126,7 @@ function watchIn(
   return responses;
 }
 
-function check(responses: readonly WatchResponse[], changes: readonly Update[]): void {
+function check(responses: readonly WatchResponse[], changes: readonly InstanceUpdate[]): void {
   for (const { after, answer } of responses) {
     const { version } = answer;
     expect(version).toBeGreaterThanOrEqual(after ?? 0);
@@ -152,7 +152,7 @@ function check(responses: readonly WatchResponse[], changes: readonly Update[]):
 }
 
 /** Converts an update to the JSON form that a watch returns. */
-function toJson({ version, state, emitted, rejected }: Update) {
+function toJson({ version, state, emitted, rejected }: InstanceUpdate) {
   return {
     version,
     ...(state === undefined ? {} : { snapshot: state }),

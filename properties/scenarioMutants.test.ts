@@ -4,9 +4,9 @@
 import { describe, expect, it } from 'vitest';
 import { Applier } from '../actors/applying/applier.js';
 import type { BytesStateMachine } from '../actors/applying/bytesStateMachine.js';
-import { Sessions } from '../actors/applying/sessions.js';
+import { SessionTable } from '../actors/applying/sessions.js';
 import { WalBatches } from '../actors/store/wal/walBatches.js';
-import type { EventOf, Outcome, ServerContext } from '../machines/context.js';
+import type { EventOf, RuleResult, ServerContext } from '../machines/context.js';
 import type { Entry } from '../machines/entry.js';
 import { rule } from '../machines/rule.js';
 import * as following from '../machines/rules/following.js';
@@ -82,7 +82,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
       method: 'addEntry',
       wrap: (addEntry) =>
         function (this: WalBatches, entry: Entry) {
-          if (entry.kind === 'command') this.addStoreMet('nobody', 'nothing');
+          if (entry.kind === 'command') this.addKnownStore('nobody', 'nothing');
           else addEntry.call(this, entry);
         },
     },
@@ -129,7 +129,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
   {
     rows: ['K8', 'K19'],
     bug: 'sessions that cache no results',
-    part: { target: Sessions.prototype, method: 'remember', wrap: () => () => {} },
+    part: { target: SessionTable.prototype, method: 'remember', wrap: () => () => {} },
     failure: /there twice|more than was appended|read/u,
   },
   {
@@ -173,7 +173,7 @@ describe('a row of the scenario table fails with', () => {
   }
 });
 
-function sendNoHeartbeats(context: ServerContext, event: EventOf<'timer.heartbeat'>): Outcome {
+function sendNoHeartbeats(context: ServerContext, event: EventOf<'timer.heartbeat'>): RuleResult {
   const { patch, effects } = leading.sendHeartbeats(context, event);
   return { patch, effects: effects.filter(({ type }) => type !== 'send') };
 }
@@ -181,11 +181,11 @@ function sendNoHeartbeats(context: ServerContext, event: EventOf<'timer.heartbea
 function acceptUncommitted(
   context: ServerContext,
   event: EventOf<'AppendEntriesRequest'>,
-): Outcome {
+): RuleResult {
   return following.acceptEntries(context, { ...event, leaderCommit: 0 });
 }
 
-function commitAlone(context: ServerContext, event: EventOf<'persisted'>): Outcome {
+function commitAlone(context: ServerContext, event: EventOf<'persisted'>): RuleResult {
   const { patch, effects } = leading.recordOwnMatch(context, event);
   const commitIndex = Math.max(patch.commitIndex ?? 0, context.commitIndex, event.lastIndex);
   const hasAdvanced = commitIndex > context.commitIndex;

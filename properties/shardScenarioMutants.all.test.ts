@@ -4,9 +4,9 @@ import { Keyspace } from '../services/kv/store/keyspace.js';
 import { HostedMachine } from '../services/replicated/hostedMachine.js';
 import { GroupShards, type PackedGroupShards } from '../services/shards/groupShards.js';
 import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
-import { ShardGiver } from '../services/shards/rebalancer.js';
+import { Rebalancer } from '../services/shards/rebalancer.js';
 import { ShardArrivals } from '../services/shards/shardArrivals.js';
-import type { TableOrder } from '../services/shards/shardOrder.js';
+import type { MoveCommand } from '../services/shards/shardOrder.js';
 import { ShardTable } from '../services/shards/shardTable.js';
 import { type Mutant, withMutant } from './mutants/mutant.js';
 import { playShardScenario } from './shardScenarios/lab/playShardScenario.js';
@@ -87,7 +87,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
       method: 'carryOut',
       wrap: (carryOut) =>
         function (this: ShardTable, order, ...rest) {
-          const original = order as TableOrder;
+          const original = order as MoveCommand;
           const notTaken = original.order === 'end' ? { ...original, isTaken: false } : original;
           return carryOut.call(this, notTaken, ...rest);
         },
@@ -112,7 +112,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
   {
     rows: ['S1', '5B1'],
     bug: 'a rebalancer that never moves shards',
-    part: { target: ShardGiver.prototype, method: 'look', wrap: () => () => {} },
+    part: { target: Rebalancer.prototype, method: 'look', wrap: () => () => {} },
     failure: /not over after/u,
   },
 ];

@@ -6,15 +6,15 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 
 /** Reads a file of one cgroup by name. Returns an empty string if it does not exist. */
-export type GroupFile = (name: string) => string;
+export type CgroupFileReader = (name: string) => string;
 
 /**
  * Returns the lowest limit that `readLimit` finds in the process's cgroup and its ancestors, or
  * undefined if there is none. `root` is the root of the file system.
  */
-export function leastLimit(
+export function lowestCgroupLimit(
   controller: 'cpu' | 'memory',
-  readLimit: (file: GroupFile) => number | undefined,
+  readLimit: (file: CgroupFileReader) => number | undefined,
   root = '/',
 ): number | undefined {
   const limits = cgroupFolders(controller, root).flatMap(

@@ -5,10 +5,10 @@
  */
 
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
-import { found, randomName } from '../actors/founding.js';
+import { bootstrapStore, randomStoreId } from '../actors/founding.js';
 import type { RaftErrorCode } from '../actors/raftError.js';
 import { Router } from '../actors/routing/router.js';
-import { ServerActor, type Step } from '../actors/serverActor.js';
+import { ServerActor, type ServerStep } from '../actors/serverActor.js';
 import { memoryNetwork } from '../actors/transport/memoryTransport.js';
 import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
@@ -58,9 +58,9 @@ function bootstrapFolder<C, R>(
   store.open((error) => {
     if (error !== undefined) throw error;
     if (Object.hasOwn(servers, serverId)) {
-      found(store, { clusterId, serverId, servers }, random, onBootstrapped);
+      bootstrapStore(store, { clusterId, serverId, servers }, random, onBootstrapped);
     } else {
-      store.found({ clusterId, serverId, storeId: randomName(random) }, 0, [], onBootstrapped);
+      store.found({ clusterId, serverId, storeId: randomStoreId(random) }, 0, [], onBootstrapped);
     }
   });
 }
@@ -316,7 +316,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     });
   }
 
-  #trackDurableIndex({ event, after }: Step): void {
+  #trackDurableIndex({ event, after }: ServerStep): void {
     this.lastContext = after.context;
     if (event === undefined) this.durableIndex = after.context.log.lastIndex;
     else if (event.type === 'persisted' && event.lastIndex > 0) this.durableIndex = event.lastIndex;

@@ -1,7 +1,7 @@
 /** The environment that all hosts of a run share. */
 
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
-import type { Step } from '../actors/serverActor.js';
+import type { ServerStep } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import type { server as serverMachine } from '../machines/server.js';
 import type { Deed } from './faults/deed.js';
@@ -22,7 +22,7 @@ export interface HostEnvironment<C, R> {
   readonly codec: Codec;
   readonly machine: typeof serverMachine | undefined;
   /** Called after each step of a server. */
-  readonly onStep: (server: number, step: Step) => void;
+  readonly onStep: (server: number, step: ServerStep) => void;
   /** Reports a fault trigger that cannot be derived from a step. */
   readonly onTrigger: (server: number, trigger: Deed) => void;
   /** Reports the operations that were pending in a process that died. */

@@ -3,24 +3,24 @@
  * observes the servers from outside, and the first violation ends the run. Each invariant also
  * counts the situations that exercise it, so that a vacuous pass can be detected.
  */
-import type { Applied, Step } from '../actors/serverActor.js';
+import type { Applied, ServerStep } from '../actors/serverActor.js';
 import type { Recovered } from '../actors/store/logStore.js';
 import type { ServerId } from '../machines/entry.js';
 import type { Operation } from './clients/operation.js';
 
 /** Identifies a command, by its log position or by its session and sequence number. */
-export type CommandName =
+export type CommandId =
   | { readonly index: number; readonly term: number }
   | { readonly sessionId: number; readonly sequence: number };
 
 /** A client event that invariants can observe. */
-export type ClientHappening =
+export type ObservedClientEvent =
   /** A command completed or was abandoned. `names` lists every identity it was sent under. */
   | {
       readonly type: 'settled';
       readonly client: number;
       readonly outcome: 'done' | 'notDone' | 'unknown';
-      readonly names: readonly CommandName[];
+      readonly names: readonly CommandId[];
       /** The log index at which the command was applied, if it was. */
       readonly index: number | undefined;
     }
@@ -30,7 +30,7 @@ export type ClientHappening =
 /** Checks an invariant in one run. Each hook returns undefined, or describes a violation. */
 export interface Watch {
   /** A server took a step. */
-  step?(server: ServerId, step: Step): string | undefined;
+  step?(server: ServerId, step: ServerStep): string | undefined;
   /** A server applied a committed entry. */
   applied?(server: ServerId, applied: Applied): string | undefined;
   /**
@@ -44,7 +44,7 @@ export interface Watch {
    */
   stateSeen?(server: ServerId, index: number, digest: string): string | undefined;
   /** A client's command settled, or the client switched servers. */
-  client?(event: ClientHappening): string | undefined;
+  client?(event: ObservedClientEvent): string | undefined;
   /** A server has committed a snapshot to disk, either its own or one that it received. */
   snapshotPlaced?(server: ServerId, index: number, digest: string): string | undefined;
   /**
@@ -59,7 +59,7 @@ export interface Watch {
   /** The run has ended without a violation so far. `history` has all client operations. */
   ended?(history: readonly Operation[]): string | undefined;
   /** A server has started from the state on its disk. */
-  started?(server: ServerId, step: Step): string | undefined;
+  started?(server: ServerId, step: ServerStep): string | undefined;
   /**
    * A server's data folder was damaged or replaced, so the server may restart with less than it had
    * persisted. It may still be running. If the store id has changed, its peers reject it.

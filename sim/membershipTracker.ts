@@ -2,7 +2,7 @@
  * Tracks cluster membership from the servers' logs. The simulator needs the possible quorums to
  * decide which faults are survivable and when progress can be expected.
  */
-import { configurationsInForce } from '../actors/membership/reach.js';
+import { activeConfigurations } from '../actors/membership/reach.js';
 import { type Configuration, noConfiguration } from '../machines/configuration.js';
 import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
@@ -39,7 +39,7 @@ export class MembershipTracker {
     for (const { lastContext } of servers) {
       if (lastContext === undefined || lastContext.configuration.index <= this.#committed.index)
         continue;
-      for (const configuration of configurationsInForce(lastContext)) {
+      for (const configuration of activeConfigurations(lastContext)) {
         if (configuration.index <= this.#committed.index) continue;
         byIndex.set(configuration.index, [
           ...(byIndex.get(configuration.index) ?? []),

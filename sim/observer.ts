@@ -1,10 +1,10 @@
 /** Observes a run from outside: passes every step to the invariants, the digest and the tracer. */
-import type { Applied, Step } from '../actors/serverActor.js';
+import type { Applied, ServerStep } from '../actors/serverActor.js';
 import type { Recovered } from '../actors/store/logStore.js';
 import type { ServerId } from '../machines/entry.js';
 import { InvariantBroken } from '../machines/invariant.js';
 import { Digest } from './digest.js';
-import type { ClientHappening, Law, Violation, Watch } from './law.js';
+import type { Law, ObservedClientEvent, Violation, Watch } from './law.js';
 import type { Operation } from './run.js';
 import type { SimulatedServer } from './simulatedServer.js';
 import type { VirtualClock } from './time/virtualClock.js';
@@ -77,7 +77,7 @@ export class Observer {
     return Object.assign({}, ...this.#checkers.map(({ watch }) => watch.sometimes));
   }
 
-  stepped(server: EventSource, step: Step): void {
+  stepped(server: EventSource, step: ServerStep): void {
     const { event } = step;
     if (event !== undefined && event.type !== 'ClientRequest' && event.type !== 'ReadRequest') {
       this.#eventCount++;
@@ -108,7 +108,7 @@ export class Observer {
   }
 
   /** Reports a client event. */
-  client(event: ClientHappening): void {
+  client(event: ObservedClientEvent): void {
     const { client: number } = event;
     this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(event));
   }
@@ -196,7 +196,7 @@ export class Observer {
     if (detail !== undefined) this.#recordViolation(law, server, detail);
   }
 
-  #digestStep({ number }: EventSource, { event, after }: Step): void {
+  #digestStep({ number }: EventSource, { event, after }: ServerStep): void {
     const { currentTerm, log, commitIndex } = after.context;
     const digest = this.#digest;
     digest.add(this.#clock.nowMs);

@@ -1,6 +1,9 @@
 /** The options of one simulated process: the production server on its host's simulated parts. */
 
-import { type BytesStateMachine, onBytes } from '../actors/applying/bytesStateMachine.js';
+import {
+  type BytesStateMachine,
+  toBytesStateMachine,
+} from '../actors/applying/bytesStateMachine.js';
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
 import type { Random } from '../actors/random.js';
 import type { ServerActorOptions } from '../actors/serverActorOptions.js';
@@ -63,7 +66,7 @@ export function processOptions<C, R>(
   const { sessionsMax, turns } = environment.schedule;
   const random = serverRandom(environment.seed, number + hostProcess.number * 64);
   const wake = (run: () => void) => scheduler.dispatch('timers', () => isAlive() && run());
-  const bytesStateMachine = onBytes(
+  const bytesStateMachine = toBytesStateMachine(
     environment.stateMachine(id, { isSimulated: true }),
     environment.codec,
   );

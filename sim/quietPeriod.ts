@@ -8,7 +8,7 @@ import type { Clients } from './clients/clients.js';
 import type { FaultScheduler } from './faults/faultScheduler.js';
 import type { Host } from './host.js';
 import type { MembershipTracker } from './membershipTracker.js';
-import type { Weather } from './network/activeFaults.js';
+import type { ActiveFaults } from './network/activeFaults.js';
 import type { Observer } from './observer.js';
 import { leaderOf } from './simulatedServer.js';
 
@@ -27,7 +27,7 @@ export interface QuietRun<C, R> {
   readonly isBroken: boolean;
   readonly hosts: readonly Host<C, R>[];
   readonly members: MembershipTracker;
-  readonly activeFaults: Weather;
+  readonly activeFaults: ActiveFaults;
   readonly observer: Observer;
   readonly clients: Clients<C, R>;
   readonly faultScheduler: FaultScheduler<C, R>;
@@ -120,7 +120,7 @@ interface QuorumCandidate {
 /** Whether some quorum of healthy servers is fully connected in both directions. */
 function hasConnectedQuorum(
   servers: readonly QuorumCandidate[],
-  activeFaults: Weather,
+  activeFaults: ActiveFaults,
   halves: Halves,
 ): boolean {
   const healthy = servers.filter(

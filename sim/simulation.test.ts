@@ -1,6 +1,13 @@
 /** Tests that a run is a function of its schedule and seed. */
 import { describe, expect, it } from 'vitest';
-import { busy, load, play, start, stateMachine, windows } from '../properties/support/busyRun.js';
+import {
+  busySchedule,
+  load,
+  play,
+  start,
+  stateMachine,
+  windows,
+} from '../properties/support/busyRun.js';
 import type { Law } from './law.js';
 import { record } from './recording.js';
 import { benign } from './schedule.js';
@@ -8,15 +15,15 @@ import { Simulation, simulate } from './simulation.js';
 
 describe('a run', () => {
   it('is identical for the same schedule and seed', () => {
-    expect(play(busy)).toEqual(play(busy));
+    expect(play(busySchedule)).toEqual(play(busySchedule));
   });
 
   it('differs for a different seed or schedule', () => {
-    const seeds = [1, 2, 3, 4, 5].map((seed) => play(busy, seed).digest);
+    const seeds = [1, 2, 3, 4, 5].map((seed) => play(busySchedule, seed).digest);
     const others = [
-      { ...busy, windows: [] },
-      { ...busy, load: [] },
-      { ...busy, servers: 5 },
+      { ...busySchedule, windows: [] },
+      { ...busySchedule, load: [] },
+      { ...busySchedule, servers: 5 },
     ];
     const digests = [...seeds, ...others.map((schedule) => play(schedule).digest)];
     expect(new Set(digests).size).toBe(8);
@@ -24,40 +31,40 @@ describe('a run', () => {
 
   it('lasts as long as its schedule says, even when idle', () => {
     expect(play(benign(1, 60_000)).virtualMs).toBe(60_000);
-    expect(play({ ...busy, forMs: 1 }).events).toBe(0);
+    expect(play({ ...busySchedule, forMs: 1 }).events).toBe(0);
   });
 
   it('is the same whether it runs at once, by single steps or in time slices', () => {
-    const uninterrupted = play(busy);
-    const stepped = start(busy);
+    const uninterrupted = play(busySchedule);
+    const stepped = start(busySchedule);
     while (stepped.nowMs < 1_000) stepped.step();
-    stepped.runUntil(busy.forMs);
+    stepped.runUntil(busySchedule.forMs);
     expect(stepped.result()).toEqual(uninterrupted);
 
-    const sliced = start(busy);
-    for (let ms = 0; ms <= busy.forMs; ms += 7) sliced.runUntil(ms);
-    sliced.runUntil(busy.forMs);
+    const sliced = start(busySchedule);
+    for (let ms = 0; ms <= busySchedule.forMs; ms += 7) sliced.runUntil(ms);
+    sliced.runUntil(busySchedule.forMs);
     expect(sliced.result()).toEqual(uninterrupted);
   });
 
   it('is the same whether a fault is injected midway or scheduled from the start', () => {
     const [first, ...rest] = windows;
-    const simulation = start({ ...busy, windows: rest });
+    const simulation = start({ ...busySchedule, windows: rest });
     simulation.runUntil(650);
     simulation.inject(first!);
-    simulation.runUntil(busy.forMs);
-    expect(simulation.result()).toEqual(play(busy));
+    simulation.runUntil(busySchedule.forMs);
+    expect(simulation.result()).toEqual(play(busySchedule));
   });
 
   it('is not affected by inspection', () => {
-    const simulation = start(busy);
+    const simulation = start(busySchedule);
     while (simulation.nowMs < 1_500) {
       simulation.view();
       simulation.result();
       simulation.step();
     }
-    simulation.runUntil(busy.forMs);
-    expect(simulation.result().digest).toBe(play(busy).digest);
+    simulation.runUntil(busySchedule.forMs);
+    expect(simulation.result().digest).toBe(play(busySchedule).digest);
   });
 });
 
@@ -90,7 +97,7 @@ describe('a client request', () => {
 
 describe('every event', () => {
   it('follows and references its cause, unless it is an external event', () => {
-    const { trace } = record({ schedule: busy, seed: 1, stateMachine });
+    const { trace } = record({ schedule: busySchedule, seed: 1, stateMachine });
     const byNumber = new Map(trace.map((event) => [event.number, event]));
     expect(trace.length).toBeGreaterThan(200);
     const rootEvents = new Set(['Restart', 'timer.election', 'fault', 'asked']);
@@ -126,9 +133,9 @@ describe('an invariant', () => {
   }
 
   it('ends the run when violated, and is reported with the time and the server', () => {
-    const options = { schedule: busy, stateMachine, laws: [brokenAtStep(50)] };
+    const options = { schedule: busySchedule, stateMachine, laws: [brokenAtStep(50)] };
     const simulation = new Simulation(options);
-    simulation.runUntil(busy.forMs);
+    simulation.runUntil(busySchedule.forMs);
     const { ok, violations, virtualMs, sometimes } = simulation.result();
     expect(ok).toBe(false);
     expect(simulation.isBroken).toBe(true);
@@ -140,13 +147,18 @@ describe('an invariant', () => {
   });
 
   it('does not affect the run while it holds', () => {
-    const watched = simulate({ schedule: busy, seed: 1, stateMachine, laws: [brokenAtStep(-1)] });
+    const watched = simulate({
+      schedule: busySchedule,
+      seed: 1,
+      stateMachine,
+      laws: [brokenAtStep(-1)],
+    });
     expect(watched.ok).toBe(true);
-    expect(watched.digest).toBe(play(busy).digest);
+    expect(watched.digest).toBe(play(busySchedule).digest);
   });
 
   it('gets a fresh checker in every run', () => {
-    const options = { schedule: busy, stateMachine, laws: [brokenAtStep(50)] };
+    const options = { schedule: busySchedule, stateMachine, laws: [brokenAtStep(50)] };
     expect(simulate(options).violations).toEqual(simulate(options).violations);
   });
 });

@@ -35,7 +35,7 @@
  * samples one interleaving; `explore/` covers all of them within small bounds.
  */
 import { jsonCodec } from '../actors/applying/stateMachine.js';
-import type { Step } from '../actors/serverActor.js';
+import type { ServerStep } from '../actors/serverActor.js';
 import { withGuardOutcomes } from '../machines/guardOutcomes.js';
 import { server as serverMachine } from '../machines/server.js';
 import { withSeedSalt } from './chance.js';
@@ -46,7 +46,7 @@ import type { Heal } from './faults/heal.js';
 import type { ForkOptions } from './forkOptions.js';
 import { Host } from './host.js';
 import { MembershipTracker } from './membershipTracker.js';
-import { Weather } from './network/activeFaults.js';
+import { ActiveFaults } from './network/activeFaults.js';
 import { type MessageTransit, Network } from './network/network.js';
 import { Observer } from './observer.js';
 import { type QuietRun, runQuietPeriod } from './quietPeriod.js';
@@ -62,7 +62,7 @@ export type { SimulationOptions } from './simulationOptions.js';
 export class Simulation<C = unknown, R = unknown> {
   readonly #options: SimulationOptions<C, R>;
   readonly #clock: VirtualClock;
-  readonly #activeFaults = new Weather();
+  readonly #activeFaults = new ActiveFaults();
   readonly #members: MembershipTracker;
   readonly #network: Network;
   readonly #hosts: readonly Host<C, R>[];
@@ -107,7 +107,7 @@ export class Simulation<C = unknown, R = unknown> {
       stateMachine,
       codec: options.codec ?? jsonCodec,
       machine: this.#serverMachine(),
-      onStep: (number: number, step: Step) => this.#onStep(this.#hosts[number]!, step),
+      onStep: (number: number, step: ServerStep) => this.#onStep(this.#hosts[number]!, step),
       onTrigger: (number: number, trigger: Deed) =>
         this.#faultScheduler.onTriggers(this.#hosts[number]!, [trigger]),
       onOperationsLost: (operations: readonly Operation<C, R>[]) =>
@@ -130,7 +130,7 @@ export class Simulation<C = unknown, R = unknown> {
     this.#start();
   }
 
-  #onStep(host: Host<C, R>, step: Step): void {
+  #onStep(host: Host<C, R>, step: ServerStep): void {
     this.#members.onStep(step.after.context);
     this.#observer.stepped(host, step);
     this.#faultScheduler.onStep(host, step);

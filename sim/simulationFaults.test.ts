@@ -1,6 +1,6 @@
 /** Tests that faults hit their target, have their documented effect, and have no other. */
 import { describe, expect, it } from 'vitest';
-import { busy, load, play, start, windows } from '../properties/support/busyRun.js';
+import { busySchedule, load, play, start, windows } from '../properties/support/busyRun.js';
 import type { Fault, FaultWindow } from './faults/fault.js';
 import { benign } from './schedule.js';
 import type { Simulation } from './simulation.js';
@@ -18,7 +18,7 @@ function isLeader(value: unknown): boolean {
 }
 
 describe('a fault without effect', () => {
-  const always = { at: 0, dur: busy.forMs };
+  const always = { at: 0, dur: busySchedule.forMs };
   const harmlessFaults: readonly Fault[] = [
     { kind: 'partition', side: [5] },
     { kind: 'partition', side: [0, 1, 2] },
@@ -31,7 +31,7 @@ describe('a fault without effect', () => {
 
   for (const fault of harmlessFaults) {
     it(`changes nothing: ${JSON.stringify(fault)}`, () => {
-      const baseline = { ...busy, windows: windows.slice(0, 2) };
+      const baseline = { ...busySchedule, windows: windows.slice(0, 2) };
       const changed = play({ ...baseline, windows: [{ ...always, fault }, ...baseline.windows] });
       expect(changed.digest).toBe(play(baseline).digest);
       expect(changed.faults[fault.kind]!.fired).toBeGreaterThan(0);
@@ -41,8 +41,8 @@ describe('a fault without effect', () => {
   it('changes nothing if it starts too late or its trigger never occurs', () => {
     const late: FaultWindow = { at: 1_999, dur: 1, fault: { kind: 'mute', server: 'voter' } };
     const later: FaultWindow = { at: 2_001, dur: 9, fault: { kind: 'crash', server: 0 } };
-    const run = play({ ...busy, windows: [...windows, late, later] });
-    expect(run).toEqual(play(busy));
+    const run = play({ ...busySchedule, windows: [...windows, late, later] });
+    expect(run).toEqual(play(busySchedule));
   });
 
   it('changes nothing if it deviates a message that is never sent, or delays by 0 ms', () => {
@@ -50,7 +50,7 @@ describe('a fault without effect', () => {
       { from: 0, to: 1, message: 1_000_000, drop: true },
       { from: 0, to: 1, message: 3, extraMs: 0 },
     ] as const;
-    expect(play({ ...busy, deviations }).digest).toBe(play(busy).digest);
+    expect(play({ ...busySchedule, deviations }).digest).toBe(play(busySchedule).digest);
   });
 });
 

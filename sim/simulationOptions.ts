@@ -3,7 +3,7 @@ import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js
 import type { clientMachine } from '../machines/client/client.js';
 import type { server as serverMachine } from '../machines/server.js';
 import type { Law } from './law.js';
-import type { Weather } from './network/activeFaults.js';
+import type { ActiveFaults } from './network/activeFaults.js';
 import type { Network } from './network/network.js';
 import type { Observer } from './observer.js';
 import type { Schedule } from './schedule.js';
@@ -38,7 +38,7 @@ export interface Intervention<S> {
 /** The parts of a simulation other than its servers. */
 export interface SimulationInternals {
   readonly clock: VirtualClock;
-  readonly weather: Weather;
+  readonly weather: ActiveFaults;
   readonly network: Network;
   readonly observer: Observer;
 }

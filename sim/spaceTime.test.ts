@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { busy, stateMachine } from '../properties/support/busyRun.js';
+import { busySchedule, stateMachine } from '../properties/support/busyRun.js';
 import { record } from './recording.js';
 import { spaceTime } from './spaceTime.js';
 
 const servers = ['s1', 's2', 's3'];
-const { trace } = record({ schedule: busy, seed: 1, stateMachine });
+const { trace } = record({ schedule: busySchedule, seed: 1, stateMachine });
 
 describe('a space-time diagram', () => {
   it('shows an election, with time running down and messages across', () => {

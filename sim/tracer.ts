@@ -1,5 +1,5 @@
 /** Numbers the events of a run, tracks their causes, and emits them if there is a listener. */
-import type { Step } from '../actors/serverActor.js';
+import type { ServerStep } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
 import type { Fault } from './faults/fault.js';
@@ -26,7 +26,7 @@ export class Tracer {
     this.#guards.push(guardResult);
   }
 
-  stepped(server: ServerId, { event, after }: Step): void {
+  stepped(server: ServerId, { event, after }: ServerStep): void {
     const cause = this.#beginEvent();
     if (this.#listener === undefined) return;
     const { currentTerm, votedFor, log, commitIndex } = after.context;

@@ -2,7 +2,7 @@ import { createServer as createTcpServer } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { fromReducer } from '../actors/applying/fromReducer.js';
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
-import { aMoment } from '../properties/support/eventually.js';
+import { shortSleep } from '../properties/support/eventually.js';
 import {
   createTestCluster,
   type TestCluster,
@@ -45,7 +45,7 @@ describe('a test cluster', () => {
     const before = cluster.clock.monotonicMs();
     let isAnswered = false;
     void cluster.execute(1).then(() => (isAnswered = true));
-    await aMoment();
+    await shortSleep();
     expect([isAnswered, cluster.clock.monotonicMs()]).toEqual([false, before]);
     await cluster.advance(1_000);
     expect([isAnswered, cluster.clock.monotonicMs()]).toEqual([true, before + 1_000]);
@@ -269,7 +269,7 @@ describe('a real timer or socket', () => {
 
   it('is ignored if it has finished or is due immediately', async () => {
     const cluster = counterCluster();
-    await aMoment();
+    await shortSleep();
     let turns = 0;
     setImmediate(() => setImmediate(() => turns++));
     await cluster.advance(10);

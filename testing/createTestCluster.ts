@@ -5,12 +5,12 @@
  */
 import { Subject, type Subscription } from 'rxjs';
 import { jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
-import { type CallOptions, PromisingClient } from '../actors/client/promisingClient.js';
+import { AsyncClient, type CallOptions } from '../actors/client/promisingClient.js';
 import type { ClusterChange } from '../actors/cluster.js';
 import {
   type ChangeOptions,
-  changeMembers,
-  furthestLog,
+  mostAdvancedLog,
+  requestMembersChange,
 } from '../actors/membership/changeMembers.js';
 import type { RaftEvent } from '../actors/observing/raftEvents.js';
 import { toStream } from '../actors/observing/stream.js';
@@ -22,7 +22,7 @@ import { lawsFor } from '../properties/laws/allLaws.js';
 import { benign } from '../sim/schedule.js';
 import { leaderOf } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
-import { rightClock } from '../sim/time/rightClock.js';
+import { exactClock } from '../sim/time/rightClock.js';
 import { ClusterPort } from './clusterPort.js';
 import { InjectedFaults } from './injectedFaults.js';
 import { TimeKeeper } from './timeKeeper.js';
@@ -96,7 +96,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
   readonly #faults: InjectedFaults;
   readonly #time: TimeKeeper;
   readonly #port: ClusterPort;
-  readonly #client: PromisingClient<C, R, Q, A>;
+  readonly #client: AsyncClient<C, R, Q, A>;
   readonly #events = new Subject<RaftEvent>();
   /** Spare servers, which stay powered off until they are added. */
   readonly #spareServers: Set<ServerId>;
@@ -112,11 +112,11 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     };
     const laws = lawsFor();
     this.#simulation = new Simulation<C, R>({ schedule, seed, stateMachine, laws });
-    this.clock = rightClock(this.#simulation.surroundings.clock);
+    this.clock = exactClock(this.#simulation.surroundings.clock);
     this.#faults = new InjectedFaults(this.#simulation);
     this.#time = new TimeKeeper(this.#simulation, () => this.#subscribeToNewServers());
     this.#port = new ClusterPort(this.#simulation.servers, this.clock);
-    this.#client = new PromisingClient({ port: this.#port, clock: this.clock });
+    this.#client = new AsyncClient({ port: this.#port, clock: this.clock });
     this.events$ = toStream(this.#events);
     this.#simulation.runUntil(bootstrapMs);
     this.#spareServers = new Set(this.#simulation.servers.slice(servers).map(({ id }) => id));
@@ -180,9 +180,9 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.#subscribeToNewServers();
     const addresses = Object.fromEntries(add.map((id) => [id, id]));
     const actors = () => this.#simulation.servers.flatMap(({ actor }) => actor ?? []);
-    const [log, port, clock] = [furthestLog(actors), this.#port, this.clock];
+    const [log, port, clock] = [mostAdvancedLog(actors), this.#port, this.clock];
     const dependencies = { log, events$: this.#events, port, clock, timeoutMs: withinMsDefault };
-    await changeMembers(dependencies, { add: addresses, remove }, options);
+    await requestMembersChange(dependencies, { add: addresses, remove }, options);
   }
 
   async advance(ms: number): Promise<void> {

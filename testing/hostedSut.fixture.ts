@@ -5,7 +5,7 @@
 import { expect } from 'vitest';
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject, SnapshotFrom } from 'xstate';
 import { HostedMachine } from '../services/replicated/hostedMachine.js';
-import { packSnapshot, resolvedSnapshot } from '../services/replicated/packing/packedState.js';
+import { packSnapshot, resolveSnapshot } from '../services/replicated/packing/packedState.js';
 import type { Sut } from './sut.js';
 
 /** The log time of every step. The model must see the same time. */
@@ -20,7 +20,7 @@ export function hostedSut<M extends AnyStateMachine>(machine: M, from?: Snapshot
       state = host.step(state, event as EventObject, stepContext)?.state ?? state;
     },
     check: (expected) => {
-      const { value, context } = resolvedSnapshot(machine, state);
+      const { value, context } = resolveSnapshot(machine, state);
       const wanted = expected as AnyMachineSnapshot;
       expect({ value, context }).toEqual({ value: wanted.value, context: wanted.context });
     },

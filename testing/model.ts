@@ -12,13 +12,13 @@ import type {
 } from 'xstate';
 import {
   activeNodes,
+  type BuiltInActionParams,
+  builtInActionTypes,
+  type ExecutedAction,
   implementationsOf,
   inertScope,
-  type OwnParams,
-  onLinesTaken,
-  ownActions,
-  ownEvent,
-  type Performed,
+  onTransitionsTaken,
+  parseBuiltInEvent,
 } from '../machines/xstateInternals.js';
 
 export interface ModelTimer {
@@ -36,14 +36,14 @@ export interface ModelClock {
 const initialClock: ModelClock = { nowMs: 0, timers: [] };
 
 /** Returns the clock after a step's actions have armed or cancelled timers. */
-function clockAfter(clock: ModelClock, performed: readonly Performed[]): ModelClock {
+function clockAfter(clock: ModelClock, performed: readonly ExecutedAction[]): ModelClock {
   let { timers } = clock;
   for (const { type, params } of performed) {
-    const { event, id, sendId, delay } = Object(params) as OwnParams;
-    if (type === ownActions.cancel) {
+    const { event, id, sendId, delay } = Object(params) as BuiltInActionParams;
+    if (type === builtInActionTypes.cancel) {
       const last = timers.findLast((timer) => timer.id === sendId);
       timers = timers.filter((timer) => timer !== last);
-    } else if (type === ownActions.raise && delay !== undefined) {
+    } else if (type === builtInActionTypes.raise && delay !== undefined) {
       timers = [...timers, { event, id, dueMs: clock.nowMs + delay }];
     }
   }
@@ -81,14 +81,14 @@ export class MachineModel {
   readonly #scope: AnyActorScope;
   readonly #transitionNames: ReadonlyMap<AnyTransitionDefinition, string>;
   #taken: string[] = [];
-  #performed: Performed[] = [];
+  #performed: ExecutedAction[] = [];
 
   constructor(machine: AnyStateMachine, start: ModelStart) {
     this.#machine = machine;
     this.#start = start;
     this.#transitionNames = transitionNames(machine);
     this.#scope = inertScope(machine, start.input, (action) => this.#performed.push(action));
-    onLinesTaken(this.#scope, (lines) => this.#recordTransitions(lines));
+    onTransitionsTaken(this.#scope, (lines) => this.#recordTransitions(lines));
   }
 
   /** The names of all transitions. */
@@ -160,7 +160,7 @@ export class MachineModel {
  * timer events cannot be sent at all: they are fired by the clock.
  */
 export function canReceive({ type }: EventObject, snapshot: AnyMachineSnapshot): boolean {
-  const builtIn = ownEvent(type);
+  const builtIn = parseBuiltInEvent(type);
   if (builtIn?.kind === 'after') return false;
   if (builtIn?.isOfActor !== true) return true;
   return activeNodes(snapshot).some(({ invoke }) => invoke.some(({ id }) => id === builtIn.about));

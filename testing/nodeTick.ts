@@ -2,14 +2,14 @@
  * Waits for one event-loop tick, in Node or in a browser. The platform's functions are captured on
  * import, so fake timers that a test installs later have no effect.
  */
-import { type Deferring, deferOf } from '../actors/time/clock.js';
+import { createDefer, type DeferGlobals } from '../actors/time/clock.js';
 
-interface Platform extends Pick<Deferring, 'MessageChannel'> {
+interface Platform extends Pick<DeferGlobals, 'MessageChannel'> {
   readonly setImmediate: (run: () => void) => unknown;
 }
 
 const { setImmediate, MessageChannel } = globalThis as unknown as Platform;
-const defer = deferOf({ setImmediate, MessageChannel });
+const defer = createDefer({ setImmediate, MessageChannel });
 
 /** Resolves after the microtask queue has drained. */
 export function nextEventLoopTick(): Promise<void> {

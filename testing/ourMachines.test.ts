@@ -25,20 +25,20 @@ import {
   chunkTaken,
   type Installation,
   installationMachine,
-  isAtDisk,
   isStoring,
   isWanted,
+  isWritingSnapshot,
 } from '../machines/installation.js';
 import {
   accepted,
   chunkSent,
   compacted,
+  initialProgress,
   isCurrentRefusal,
   type Progress,
   progressMachine,
   refused,
   sent,
-  unknownProgress,
 } from '../machines/progress.js';
 import { logBase, members, threeServers } from '../properties/support/script.js';
 import type { Sut } from './sut.js';
@@ -99,7 +99,7 @@ describe('the progress of a follower', () => {
   const base = logBase(2, 1);
 
   function progressSut(): Sut<typeof progressMachine> {
-    let progress = unknownProgress(2, 0);
+    let progress = initialProgress(2, 0);
     const next: { [T in string]: (event: any) => Progress } = {
       sent: ({ lastIndex, bytes }) => sent(progress, lastIndex, bytes, nowMs),
       accepted: ({ matchIndex }) => accepted(progress, matchIndex, nowMs),
@@ -170,7 +170,10 @@ describe('the installation of a snapshot', () => {
           if (isStoring(installation, event.base, event.offset)) {
             installation = chunkStored(installation);
           }
-        } else if (installation !== undefined && isAtDisk(installation, installation.base)) {
+        } else if (
+          installation !== undefined &&
+          isWritingSnapshot(installation, installation.base)
+        ) {
           const isOver = event.type === 'snapshotFailed' || installation.state === 'completing';
           if (isOver) installation = undefined;
         }

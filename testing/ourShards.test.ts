@@ -1,9 +1,9 @@
 /** Model-based tests of the charts for shard moves and cross-group transactions. */
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
-import { type GivingEvent, givingMachine } from '../services/shards/giving.js';
+import { type RebalanceEvent, rebalanceMachine } from '../services/shards/giving.js';
 import { moveMachine } from '../services/shards/move.js';
-import { type TransactionEvent, transactionMachine } from '../services/transactions/transaction.js';
+import { type CoordinatorEvent, coordinatorMachine } from '../services/transactions/transaction.js';
 import { testPaths } from './testPaths.js';
 
 describe('a shard move', () => {
@@ -33,15 +33,15 @@ describe('a shard move', () => {
 describe('the source group of a shard move', () => {
   it('matches its chart on every transition', async () => {
     const types = ['alive', 'silent', 'begun', 'notBegun', 'nothingDue', 'taken', 'refused'];
-    const coverage = await testPaths(givingMachine, {
+    const coverage = await testPaths(rebalanceMachine, {
       sut: () => {
-        const actor = createActor(givingMachine).start();
+        const actor = createActor(rebalanceMachine).start();
         return {
           send: (event) => actor.send(event),
           check: ({ value }) => expect(actor.getSnapshot().value).toEqual(value),
         };
       },
-      events: () => [...types, 'wake'].map((type) => ({ type }) as GivingEvent),
+      events: () => [...types, 'wake'].map((type) => ({ type }) as RebalanceEvent),
     });
     expect(coverage.untaken).toEqual([]);
   });
@@ -51,10 +51,10 @@ describe('a cross-group transaction', () => {
   it('matches its chart on every transition', async () => {
     const input = { between: ['second', 'third'] };
     const types = ['held', 'refused', 'closed', 'over', 'busy', 'lost', 'wake', 'late'] as const;
-    const coverage = await testPaths(transactionMachine, {
+    const coverage = await testPaths(coordinatorMachine, {
       input,
       sut: () => {
-        const actor = createActor(transactionMachine, { input }).start();
+        const actor = createActor(coordinatorMachine, { input }).start();
         return {
           send: (event) => actor.send(event),
           check: ({ value, context }) => {
@@ -62,7 +62,7 @@ describe('a cross-group transaction', () => {
           },
         };
       },
-      events: (): readonly TransactionEvent[] => [
+      events: (): readonly CoordinatorEvent[] => [
         ...types.map((type) => ({ type })),
         ...[true, false].map((isDone) => ({ type: 'decided', isDone }) as const),
         ...input.between.map((group) => ({ type: 'ended', group }) as const),

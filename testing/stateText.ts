@@ -1,6 +1,6 @@
 /** Formats states and events, both as keys for comparison and for error messages. */
 import type { AnyMachineSnapshot, EventObject } from 'xstate';
-import { remembered } from '../machines/xstateInternals.js';
+import { historyStateIds } from '../machines/xstateInternals.js';
 
 /** Returns a state's value and context as JSON. */
 export function stateText({ value, context }: AnyMachineSnapshot): string {
@@ -9,7 +9,7 @@ export function stateText({ value, context }: AnyMachineSnapshot): string {
 
 /** Formats the values of a machine's history states. Empty if there are none. */
 export function historyText(snapshot: AnyMachineSnapshot): string {
-  const entries = Object.entries(remembered(snapshot));
+  const entries = Object.entries(historyStateIds(snapshot));
   return entries.map(([id, states]) => `${id}=${states.join()}`).join(' ');
 }
 

@@ -11,7 +11,7 @@ import {
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Workplace } from '../cli/commandRun.fixture.js';
+import { TempWorkspace } from '../cli/commandRun.fixture.js';
 import { triesAll } from '../properties/support/extent.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -25,14 +25,14 @@ const compilerOptions = {
   tsBuildInfoFile: 'dist/.tsbuildinfo',
 };
 
-let workplace: Workplace;
+let workplace: TempWorkspace;
 const pathOf = (name: string) => path.join(workplace.folder, name);
 const writeWord = (word: string) =>
   writeFileSync(pathOf('cli/word.ts'), `export const word: string = ${word};\n`);
 
 /** Creates a minimal checkout: a program that prints a word, and the sources of the run page. */
 beforeEach(() => {
-  workplace = new Workplace();
+  workplace = new TempWorkspace();
   mkdirSync(pathOf('cli'));
   mkdirSync(pathOf('node_modules'));
   for (const name of ['cli/raftchart.js', 'tools/buildCheckout.js', 'sim/page/browser']) {

@@ -13,7 +13,7 @@ import { allLaws } from '../properties/laws/allLaws.js';
 import { allMutants } from '../properties/mutants/allMutants.js';
 import { type Found, search } from '../properties/search/assertLaws.js';
 import { filmCase } from '../properties/search/filmCase.js';
-import { deeds } from '../sim/faults/deed.js';
+import { triggerDescriptions } from '../sim/faults/deed.js';
 import type { FaultWindow } from '../sim/faults/fault.js';
 import type { Law } from '../sim/law.js';
 import { type LogMark, toSvg } from '../sim/page/toSvg.js';
@@ -108,7 +108,7 @@ function describeWindow({ when, ...window }: FaultWindow): string {
   const text = describeFault(window);
   return when === undefined
     ? text
-    : `${text}, as soon as ${deeds[when].replace(/^it\b/u, 'a server')}`;
+    : `${text}, as soon as ${triggerDescriptions[when].replace(/^it\b/u, 'a server')}`;
 }
 
 function describeFault({ dur, fault }: FaultWindow): string {

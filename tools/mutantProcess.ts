@@ -6,17 +6,21 @@
 import { register } from 'node:module';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
-import type { Hunted, HuntOptions } from '../properties/mutants/hunt.js';
+import type { MutantSearchOptions, MutantSearchResult } from '../properties/mutants/hunt.js';
 
 /** The request that the parent sends to a mutant's process. */
 export interface MutantSearchRequest {
   readonly id: string;
   /** The mutated contents of built files, by URL. */
   readonly sources: Readonly<Record<string, string>>;
-  readonly search: Omit<HuntOptions, 'nowMs'>;
+  readonly search: Omit<MutantSearchOptions, 'nowMs'>;
 }
 
-async function searchMutant({ id, sources, search }: MutantSearchRequest): Promise<Hunted> {
+async function handleRequest({
+  id,
+  sources,
+  search,
+}: MutantSearchRequest): Promise<MutantSearchResult> {
   register('../properties/mutants/nodeMutantLoad.js', import.meta.url, { data: sources });
   const { allMutants } = await import('../properties/mutants/allMutants.js');
   const { hunt } = await import('../properties/mutants/hunt.js');
@@ -28,7 +32,7 @@ async function searchMutant({ id, sources, search }: MutantSearchRequest): Promi
 // Exit if the parent has gone.
 process.once('disconnect', () => process.exit());
 process.once('message', (request: MutantSearchRequest) => {
-  searchMutant(request).then(
+  handleRequest(request).then(
     (result) => process.send!(result, () => process.disconnect()),
     (error: Error) => {
       process.stderr.write(`${request.id}: ${error.stack ?? error.message}\n`);

@@ -3,7 +3,7 @@
 import { countText } from '../cli/terminal/countText.js';
 import { allMutants, mutantTopics } from '../properties/mutants/allMutants.js';
 import type { Mutant } from '../properties/mutants/mutant.js';
-import { notNeeded } from '../properties/mutants/notNeeded.js';
+import { redundantParts } from '../properties/mutants/notNeeded.js';
 import { type MutantVerdict, removalTests, type ScheduleSize } from './mutantVerdict.js';
 
 type Verdicts = ReadonlyMap<string, MutantVerdict>;
@@ -34,7 +34,7 @@ export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
 
 /** Returns the section on the redundant parts of statecharts, with the reason for each. */
 export function removalSection(): string {
-  const rows = Object.entries(notNeeded).flatMap(([role, parts]) =>
+  const rows = Object.entries(redundantParts).flatMap(([role, parts]) =>
     Object.entries(parts).map(([part, reason]) => `| ${role} | ${part} | ${reason} |`),
   );
   return [
@@ -49,7 +49,7 @@ export function removalSection(): string {
 
 function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget): string {
   const files = removalTests.map((file) => `\`${file}\``).join(', ');
-  const parts = Object.values(notNeeded).flatMap(Object.keys).length;
+  const parts = Object.values(redundantParts).flatMap(Object.keys).length;
   const paragraphs = [
     `A search that finds nothing proves something only if it would have found a bug. So known bugs
     of Raft implementations are injected, one at a time, and the ordinary search must find each

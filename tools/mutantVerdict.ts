@@ -3,11 +3,15 @@ import { fork, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import type { Catch, Hunted, HuntOptions } from '../properties/mutants/hunt.js';
+import type {
+  Detection,
+  MutantSearchOptions,
+  MutantSearchResult,
+} from '../properties/mutants/hunt.js';
 import type { Mutant } from '../properties/mutants/mutant.js';
 import { mutantVariable } from '../properties/mutants/nodeMutantTests.js';
-import { oneCluster } from '../properties/mutants/searchSpace.js';
-import { changeText, type TextChange } from '../properties/mutants/textChange.js';
+import { singleClusterSpace } from '../properties/mutants/searchSpace.js';
+import { applyTextChange, type TextChange } from '../properties/mutants/textChange.js';
 import type { Found } from '../properties/search/assertLaws.js';
 import type { GroupsSchedule } from '../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../sim/schedule.js';
@@ -54,7 +58,7 @@ export function mutantSources({ id, text = [] }: Mutant): Record<string, string>
     const file = path.join(dist, change.file.replace(/\.ts$/u, '.js'));
     const url = pathToFileURL(file).href;
     try {
-      sources[url] = changeText(sources[url] ?? readFileSync(file, 'utf8'), change);
+      sources[url] = applyTextChange(sources[url] ?? readFileSync(file, 'utf8'), change);
     } catch (error) {
       throw new RangeError(`mutant ${id}: ${(error as Error).message}`);
     }
@@ -63,7 +67,7 @@ export function mutantSources({ id, text = [] }: Mutant): Record<string, string>
 }
 
 /** The search budget for one mutant. */
-export type SearchLimits = Omit<HuntOptions, 'nowMs'>;
+export type SearchLimits = Omit<MutantSearchOptions, 'nowMs'>;
 
 /** Tries to kill a mutant by search, then by its pinned schedule, then by its unit test. */
 export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise<MutantVerdict> {
@@ -100,7 +104,11 @@ async function searchVerdict(mutant: Mutant, limits: SearchLimits): Promise<Muta
   return checkBaseline(mutant, pinned) ?? { by: 'pinned', laws, size: sizeOf(pinned) };
 }
 
-function summarizeCatches(mutant: Mutant, found: readonly Catch[], seeds: number): MutantVerdict {
+function summarizeCatches(
+  mutant: Mutant,
+  found: readonly Detection[],
+  seeds: number,
+): MutantVerdict {
   const baselineFailure = found
     .map((item) => checkBaseline(mutant, item))
     .find((item) => item !== undefined);
@@ -118,7 +126,10 @@ function summarizeCatches(mutant: Mutant, found: readonly Catch[], seeds: number
 }
 
 /** Replays the case without the mutant. If it fails there too, returns a verdict of survival. */
-function checkBaseline({ ground = oneCluster }: Mutant, found: Found): MutantVerdict | undefined {
+function checkBaseline(
+  { searchSpace: ground = singleClusterSpace }: Mutant,
+  found: Found,
+): MutantVerdict | undefined {
   const [violation] = ground.play(found.case).violations;
   if (violation === undefined) return undefined;
   return { by: undefined, why: `${violation.law} is violated without the mutant too` };
@@ -142,7 +153,7 @@ function median(numbers: readonly number[]): number {
 function searchInChildProcess(
   request: MutantSearchRequest,
   timeoutMs: number,
-): Promise<Hunted | string> {
+): Promise<MutantSearchResult | string> {
   return new Promise((resolve) => {
     const child = fork(path.join(dist, 'tools', 'mutantProcess.js'), {
       stdio: ['ignore', 2, 2, 'ipc'],
@@ -152,7 +163,7 @@ function searchInChildProcess(
       resolve('the search timed out');
       child.kill('SIGKILL');
     }, timeoutMs);
-    child.once('message', (result: Hunted) => resolve(result));
+    child.once('message', (result: MutantSearchResult) => resolve(result));
     child.once('error', (error) => resolve(error.message));
     child.once('exit', () => {
       clearTimeout(timer);

@@ -15,7 +15,7 @@ import {
   verdictCodes,
   violationLines,
 } from '../cli/simulator/campaignReport.js';
-import type { Shard } from '../cli/simulator/campaignScope.js';
+import type { CampaignShard } from '../cli/simulator/campaignScope.js';
 import { type Campaign, campaign, clearest, type Failure } from '../properties/search/campaign.js';
 import { assertCampaignCovered } from '../properties/search/coverage.js';
 import { countedBy, play } from '../properties/search/play.js';
@@ -29,7 +29,7 @@ interface SearchOptions {
   readonly minutes: number;
   readonly scenarios?: true;
   readonly seed?: number;
-  readonly shard?: Shard;
+  readonly shard?: CampaignShard;
 }
 
 const counterexamplesFolder = join('properties', 'counterexamples');

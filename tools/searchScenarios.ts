@@ -3,7 +3,7 @@
  * test` runs them with seed 1.
  */
 
-import type { Shard } from '../cli/simulator/campaignScope.js';
+import type { CampaignShard } from '../cli/simulator/campaignScope.js';
 import { clientLaws } from '../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../properties/laws/raft/raftLaws.js';
 import { playShardScenario } from '../properties/shardScenarios/lab/playShardScenario.js';
@@ -41,7 +41,7 @@ const rows: readonly ScenarioRow[] = [
 export interface ScenarioSearch {
   /** The first seed. Later rounds increment it. */
   readonly seed: number;
-  readonly shard?: Shard | undefined;
+  readonly shard?: CampaignShard | undefined;
   /** Checked before each scenario. */
   readonly isOver: () => boolean;
 }

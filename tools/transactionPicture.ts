@@ -7,13 +7,13 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { moveOrder } from '../properties/shards/playShards.js';
+import { moveCommand } from '../properties/shards/playShards.js';
 import { allReads, transactionsRun } from '../properties/transactions/playTransactions.js';
 import { jsonShardCodec } from '../services/shards/shardCodec.js';
-import type { TransactionVerdict } from '../services/transactions/transactionOrder.js';
+import type { ParticipantResult } from '../services/transactions/transactionOrder.js';
 import { benignGroups } from '../sim/groups/groupsSchedule.js';
 import { svgStyle } from '../sim/page/svgStyle.js';
-import { text } from '../sim/page/svgText.js';
+import { escapeXml } from '../sim/page/svgText.js';
 
 /** The path of the picture, relative to the project folder. */
 export const transactionPicturePath = path.join('docs', 'pictures', 'transaction.svg');
@@ -40,8 +40,18 @@ function simulateTransaction(): readonly TimelineEvent[] {
   const applied = new Set<string>();
   const steps = ['0', '3', '6'].map((key) => ({ type: 'append', key, value: '1.0' }) as const);
   const load = [
-    { at: 500, client: 8, group: 'main', command: moveOrder({ first: 3, last: 5, to: 'main/2' }) },
-    { at: 500, client: 8, group: 'main', command: moveOrder({ first: 6, last: 7, to: 'main/3' }) },
+    {
+      at: 500,
+      client: 8,
+      group: 'main',
+      command: moveCommand({ first: 3, last: 5, to: 'main/2' }),
+    },
+    {
+      at: 500,
+      client: 8,
+      group: 'main',
+      command: moveCommand({ first: 6, last: 7, to: 'main/3' }),
+    },
     { at: 700, client: 2, command: { steps: allReads } },
     { at: 1_000, client: 1, command: { steps, diesAfter } },
   ];
@@ -80,8 +90,8 @@ function simulateTransaction(): readonly TimelineEvent[] {
   return events;
 }
 
-function responseText(verdict: TransactionVerdict<unknown>): string {
-  const labels: Partial<Record<TransactionVerdict<unknown>['verdict'], string>> = {
+function responseText(verdict: ParticipantResult<unknown>): string {
+  const labels: Partial<Record<ParticipantResult<unknown>['verdict'], string>> = {
     begun: 'locked',
     held: 'locked',
     decided: 'commit; done',
@@ -106,7 +116,7 @@ const notes = [
 ];
 
 const svgText = (cssClass: string, x: number, y: number, content: string, attributes = '') =>
-  `<text class="${cssClass}" x="${x}" y="${y}"${attributes}>${text(content)}</text>`;
+  `<text class="${cssClass}" x="${x}" y="${y}"${attributes}>${escapeXml(content)}</text>`;
 const centred = ' text-anchor="middle"';
 
 /** Returns the picture as SVG. */
@@ -121,7 +131,7 @@ export function transactionPicture(): string {
   const times = events.map(({ atMs }) => `${Math.round(atMs - events[0]!.atMs)} ms`);
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" ${size} role="img">`,
-    `<title>${text(title)}</title>`,
+    `<title>${escapeXml(title)}</title>`,
     `<style>${svgStyle()}</style>`,
     `<rect class="paper" width="${width}" height="${height}" rx="8"/>`,
     svgText('title', 14, 30, 'One transaction, three groups, two crashes'),

@@ -5,7 +5,7 @@ import { scopeOf } from '../cli/simulator/campaignScope.js';
 import { campaign } from '../properties/search/campaign.js';
 import { play } from '../properties/search/play.js';
 import { schedules } from '../properties/search/schedules.js';
-import { deedSchema } from '../sim/format/faultSchema.js';
+import { triggerSchema } from '../sim/format/faultSchema.js';
 import { parseJson } from '../sim/format/parseJson.js';
 import { resultSchema } from '../sim/format/resultFormat.js';
 import { scheduleSchema } from '../sim/format/scheduleFormat.js';
@@ -48,7 +48,7 @@ describe('the published schemas', () => {
     const page = readFileSync(new URL('../formats.md', folder), 'utf8');
     for (const name of publishedSchemas.keys()) expect(page).toContain(`](schemas/${name})`);
     const fields = Object.keys(scheduleSchema.properties!);
-    for (const name of [...fields, ...deedSchema.enum!]) expect(page).toContain(`\`${name}\``);
+    for (const name of [...fields, ...triggerSchema.enum!]) expect(page).toContain(`\`${name}\``);
   });
 });
 

@@ -36,8 +36,8 @@ function startApplier(
   };
   const encodeValue = (value: unknown) => value as Uint8Array;
   const stateMachine = machine(overrides);
-  const applier = new Applier({ stateMachine, encodeValue, applied, monotonicMs });
-  if (lastApplied > 0) applier.become(headAt(lastApplied));
+  const applier = new Applier({ stateMachine, encodeValue, onApplied: applied, monotonicMs });
+  if (lastApplied > 0) applier.adoptSnapshot(headAt(lastApplied));
   return { applier, heard: reported };
 }
 
@@ -206,33 +206,33 @@ describe('the applier', () => {
   it('counts the entries and bytes applied since the last stored snapshot', () => {
     const { applier } = startApplier();
     const log = logOf([entry(1, 1, new Uint8Array(1_000)), entry(2, 1, new Uint8Array(0))]);
-    expect(applier.since).toEqual({ entries: 0, bytes: 0 });
+    expect(applier.appliedSinceSnapshot).toEqual({ entries: 0, bytes: 0 });
     applier.apply(log, 1);
-    const { entries, bytes } = applier.since;
+    const { entries, bytes } = applier.appliedSinceSnapshot;
     expect(entries).toBe(1);
     expect(bytes).toBeGreaterThanOrEqual(1_128);
     applier.apply(log, 2);
-    expect(applier.since.entries).toBe(2);
-    expect(applier.since.bytes - bytes).toBe(bytes - 1_000);
-    const beforeFreeze = applier.since;
+    expect(applier.appliedSinceSnapshot.entries).toBe(2);
+    expect(applier.appliedSinceSnapshot.bytes - bytes).toBe(bytes - 1_000);
+    const beforeFreeze = applier.appliedSinceSnapshot;
     applier.freeze();
-    expect(applier.since).toEqual(beforeFreeze);
-    applier.covered({ entries, bytes });
-    expect(applier.since).toEqual({ entries: 1, bytes: beforeFreeze.bytes - bytes });
-    applier.covered(beforeFreeze);
-    expect(applier.since).toEqual({ entries: 0, bytes: 0 });
+    expect(applier.appliedSinceSnapshot).toEqual(beforeFreeze);
+    applier.onSnapshotStored({ entries, bytes });
+    expect(applier.appliedSinceSnapshot).toEqual({ entries: 1, bytes: beforeFreeze.bytes - bytes });
+    applier.onSnapshotStored(beforeFreeze);
+    expect(applier.appliedSinceSnapshot).toEqual({ entries: 0, bytes: 0 });
   });
 
   it('resets those counts after restoring a snapshot', () => {
     const { applier } = startApplier();
     applier.apply(logOf(commands(2)), 2);
-    applier.become(headAt(7));
-    expect(applier.since).toEqual({ entries: 0, bytes: 0 });
+    applier.adoptSnapshot(headAt(7));
+    expect(applier.appliedSinceSnapshot).toEqual({ entries: 0, bytes: 0 });
   });
 
   it('throws on a snapshot older than the applied state', () => {
     const { applier } = startApplier({}, 7);
-    expect(() => applier.become(headAt(6))).toThrow('State Machine Safety');
+    expect(() => applier.adoptSnapshot(headAt(6))).toThrow('State Machine Safety');
     expect(applier.lastApplied).toBe(7);
   });
 

@@ -19,7 +19,7 @@ import type { SnapshotContent, SnapshotHead } from '../snapshots/snapshotFormat.
 import { turnLimits } from '../turnLimits.js';
 import { entryHeaderBytes } from '../wire/entryFormat.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
-import { type SessionLimits, Sessions } from './sessions.js';
+import { type SessionLimits, SessionTable } from './sessions.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
 /** Time budget of one slice, in ms. The clock is read every `entriesPerClockCheck` entries. */
@@ -39,7 +39,7 @@ export interface ApplierOptions {
   readonly stateMachine: BytesStateMachine;
   /** Encodes a result of the state machine, to cache it in the session table. */
   readonly encodeValue: (value: unknown) => Uint8Array;
-  readonly applied: (entry: Entry, outcome: EntryOutcome) => void;
+  readonly onApplied: (entry: Entry, outcome: EntryOutcome) => void;
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
   /** Maximum number of entries applied in one event-loop tick. */
   readonly entriesPerTurnMax?: number | undefined;
@@ -52,7 +52,7 @@ export class Applier {
   readonly #options: ApplierOptions;
   #lastApplied: LogBase = logStart;
   #configuration: Configuration = noConfiguration;
-  #sessions: Sessions;
+  #sessions: SessionTable;
   /** Entries and bytes applied since the last stored snapshot. */
   #entriesSinceSnapshot = 0;
   #bytesSinceSnapshot = 0;
@@ -61,7 +61,7 @@ export class Applier {
 
   constructor(options: ApplierOptions) {
     this.#options = options;
-    this.#sessions = new Sessions([], options.sessionLimits);
+    this.#sessions = new SessionTable([], options.sessionLimits);
   }
 
   /** `lastApplied` of Figure 2. */
@@ -85,12 +85,12 @@ export class Applier {
   }
 
   /** The amount of log applied since the last stored snapshot. */
-  get since(): AppliedSize {
+  get appliedSinceSnapshot(): AppliedSize {
     return { entries: this.#entriesSinceSnapshot, bytes: this.#bytesSinceSnapshot };
   }
 
   /** Subtracts the amount of log that a newly stored snapshot covers. */
-  covered({ entries, bytes }: AppliedSize): void {
+  onSnapshotStored({ entries, bytes }: AppliedSize): void {
     this.#entriesSinceSnapshot = Math.max(0, this.#entriesSinceSnapshot - entries);
     this.#bytesSinceSnapshot = Math.max(0, this.#bytesSinceSnapshot - bytes);
   }
@@ -116,7 +116,7 @@ export class Applier {
       this.#lastApplied = entry;
       this.#entriesSinceSnapshot++;
       this.#bytesSinceSnapshot += entry.bytes.length + entryOverheadBytes;
-      this.#options.applied(entry, this.#applyEntry(entry));
+      this.#options.onApplied(entry, this.#applyEntry(entry));
     }
     return end < commitIndex;
   }
@@ -133,7 +133,7 @@ export class Applier {
   }
 
   /** Adopts a snapshot's metadata and sessions after the state machine was restored from it. */
-  become({ base, configuration, sessions }: SnapshotHead): void {
+  adoptSnapshot({ base, configuration, sessions }: SnapshotHead): void {
     invariant(
       base.index >= this.#lastApplied.index,
       'State Machine Safety',
@@ -141,7 +141,7 @@ export class Applier {
     );
     this.#lastApplied = base;
     this.#configuration = configuration;
-    this.#sessions = new Sessions(sessions, this.#options.sessionLimits);
+    this.#sessions = new SessionTable(sessions, this.#options.sessionLimits);
     this.#entriesSinceSnapshot = 0;
     this.#bytesSinceSnapshot = 0;
   }
@@ -207,7 +207,7 @@ export class Applier {
   #applyAndCache(entry: Entry): EntryOutcome {
     const outcome = this.#encodeOutcome(this.#applyCommand(entry));
     const { threw, bytes } = outcome.answer;
-    this.#sessions.remember(entry, { threw, bytes });
+    this.#sessions.cacheResult(entry, { threw, bytes });
     return outcome;
   }
 

@@ -47,7 +47,7 @@ function startApplier(log = Log.empty()) {
       if (typeof value === 'bigint') throw new TypeError('a BigInt has no bytes');
       return encoder.encode(String(value));
     },
-    applied: (entry, outcome) => {
+    onApplied: (entry, outcome) => {
       applied.push(entry);
       outcomes.push(outcome);
     },
@@ -194,7 +194,7 @@ describe('a snapshot', () => {
     reader.finish();
     const other = startApplier(Log.empty(head!.base));
     other.stateMachine.restore(state);
-    other.applier.become(head!);
+    other.applier.adoptSnapshot(head!);
     return other;
   }
 

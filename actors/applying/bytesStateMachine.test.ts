@@ -1,6 +1,6 @@
 /** Tests the adapter from a typed state machine to the byte-level interface. */
 import { describe, expect, it } from 'vitest';
-import { onBytes } from './bytesStateMachine.js';
+import { toBytesStateMachine } from './bytesStateMachine.js';
 import { type AppliedEntry, jsonCodec, type StateMachine } from './stateMachine.js';
 
 type Words = StateMachine<string, number, string, boolean>;
@@ -16,7 +16,7 @@ function startWords(overrides: Partial<Words> = {}) {
     restore: (chunks) => void words.splice(0, Infinity, ...[...chunks].map(String)),
     ...overrides,
   };
-  return { words, bytes: onBytes(machine, jsonCodec) };
+  return { words, bytes: toBytesStateMachine(machine, jsonCodec) };
 }
 
 describe('a byte-level state machine', () => {
@@ -30,7 +30,7 @@ describe('a byte-level state machine', () => {
 
   it('works without query, tick and dueMs', () => {
     const machine = { apply: () => 0, snapshot: () => [], restore: () => {} };
-    const bytes = onBytes(machine, jsonCodec);
+    const bytes = toBytesStateMachine(machine, jsonCodec);
     expect(bytes.query!(jsonCodec.encode('x'))).toBeUndefined();
     expect(bytes.dueMs!()).toBeUndefined();
     bytes.tick!(7);

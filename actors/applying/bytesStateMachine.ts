@@ -5,7 +5,7 @@ import type { Codec, MakeStateMachine, StateMachine } from './stateMachine.js';
 export type BytesStateMachine = StateMachine<Uint8Array, unknown, Uint8Array, unknown>;
 
 /** Wraps a typed state machine so that it accepts encoded commands and queries. */
-export function onBytes<C, R, Q, A>(
+export function toBytesStateMachine<C, R, Q, A>(
   machine: ReturnType<MakeStateMachine<C, R, Q, A>>,
   codec: Codec,
 ): BytesStateMachine {

@@ -1,5 +1,5 @@
 /** Builds a state machine from an initial state and a reducer function. */
-import { ownCopy } from './ownCopy.js';
+import { deepCopy } from './ownCopy.js';
 import { type AppliedEntry, jsonCodec, type MakeStateMachine } from './stateMachine.js';
 
 export interface Reducer<S, C, R> {
@@ -19,7 +19,7 @@ export interface Reducer<S, C, R> {
  */
 export function fromReducer<S, C, R>(reducer: Reducer<S, C, R>): MakeStateMachine<C, R, void, S> {
   return () => {
-    let state = ownCopy(reducer.initial);
+    let state = deepCopy(reducer.initial);
     return {
       apply(command, entry) {
         const next = reducer.apply(state, command, entry);

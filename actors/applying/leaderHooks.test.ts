@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ActorStage, stateMachineOf } from '../../properties/support/actorStage.js';
+import { ActorHarness, stateMachineOf } from '../../properties/support/actorStage.js';
 import { appended } from '../../properties/support/script.js';
 import type { Office } from './office.js';
 import { CannotApply } from './stateMachine.js';
@@ -16,7 +16,7 @@ function stage() {
       return () => endedTerms.push(context.term);
     },
   });
-  return { s1: new ActorStage({ stateMachine }), offices: contexts, left: endedTerms, applied };
+  return { s1: new ActorHarness({ stateMachine }), offices: contexts, left: endedTerms, applied };
 }
 
 describe('the leader context', () => {
@@ -25,11 +25,11 @@ describe('the leader context', () => {
     s1.asLeader();
     expect(contexts).toEqual([]);
     const { term } = s1.status;
-    s1.hears(appended({ term, match: s1.log.lastIndex }));
+    s1.receives(appended({ term, match: s1.log.lastIndex }));
     expect(contexts.map((context) => context.term)).toEqual([term]);
     s1.proposes(1);
     s1.clock.settle();
-    s1.hears(appended({ term, match: s1.log.lastIndex }));
+    s1.receives(appended({ term, match: s1.log.lastIndex }));
     expect(contexts).toHaveLength(1);
   });
 
@@ -40,7 +40,7 @@ describe('the leader context', () => {
     contexts[0]!.propose(Uint8Array.of(7), (isApplied) => results.push(isApplied));
     s1.clock.settle();
     expect([applied, results]).toEqual([[], []]);
-    s1.hears(appended({ term: s1.status.term, match: s1.log.lastIndex }));
+    s1.receives(appended({ term: s1.status.term, match: s1.log.lastIndex }));
     expect([applied, results]).toEqual([[7], [true]]);
   });
 
@@ -53,7 +53,7 @@ describe('the leader context', () => {
         return () => {};
       },
     });
-    const s1 = new ActorStage({ stateMachine }).asServing();
+    const s1 = new ActorHarness({ stateMachine }).asServing();
     for (const code of [7, 8]) contexts[0]!.propose(Uint8Array.of(code));
     s1.clock.settle();
     const { lastIndex } = s1.log;
@@ -109,7 +109,7 @@ describe('a state machine that cannot apply an entry', () => {
         throw new CannotApply('RAFT_VERSION', 'an entry of tomorrow');
       },
     });
-    const s1 = new ActorStage({ stateMachine }).asServing();
+    const s1 = new ActorHarness({ stateMachine }).asServing();
     const outcomes: string[] = [];
     s1.actor.propose(
       {
@@ -122,7 +122,7 @@ describe('a state machine that cannot apply an entry', () => {
       ({ type }) => outcomes.push(type),
     );
     s1.clock.settle();
-    s1.hears(appended({ term: s1.status.term, match: s1.log.lastIndex }));
+    s1.receives(appended({ term: s1.status.term, match: s1.log.lastIndex }));
     expect(s1.status.role).toBe('stopped');
     expect(s1.failures).toMatchObject([{ code: 'RAFT_VERSION', message: 'an entry of tomorrow' }]);
     expect(outcomes).toEqual(['unknown']);

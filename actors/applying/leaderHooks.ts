@@ -2,7 +2,7 @@
  * Runs a state machine's leader-only hooks: `elected`, `lead` and the cleanup that `lead` returns.
  */
 import { type ProposedEntry, proposal } from '../../machines/entry.js';
-import type { Settle } from '../outcome.js';
+import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
 import type { LeaveOffice } from './office.js';
@@ -13,7 +13,7 @@ export interface LeaderHooksOptions {
   /** Returns the cluster's lowest feature level. See `Office.level`. */
   readonly level: () => number;
   /** Returns whether the proposal was appended. */
-  readonly propose: (entry: ProposedEntry, settle: Settle) => boolean;
+  readonly propose: (entry: ProposedEntry, settle: SettleCallback) => boolean;
 }
 
 export class LeaderHooks {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ownCopy } from './ownCopy.js';
+import { deepCopy } from './ownCopy.js';
 
 it('returns an equal value that shares no mutable data', () => {
   const original = {
@@ -9,7 +9,7 @@ it('returns an equal value that shares no mutable data', () => {
     bare: Object.assign(Object.create(null), { none: undefined }),
     ...JSON.parse('{ "__proto__": { "own": 1 } }'),
   };
-  const copy = ownCopy(original);
+  const copy = deepCopy(original);
   expect(copy).toEqual(original);
   expect(Object.keys(copy)).toEqual(Object.keys(original));
   copy.list.push(3);
@@ -26,7 +26,7 @@ it('preserves shared references and cycles', () => {
   const inner = { value: 1 };
   const original: Record<string, unknown> = { one: inner, other: inner };
   original['self'] = original;
-  const copy = ownCopy(original);
+  const copy = deepCopy(original);
   expect(copy['one']).toBe(copy['other']);
   expect(copy['one']).not.toBe(inner);
   expect(copy['self']).toBe(copy);
@@ -40,7 +40,7 @@ it('shares functions and class instances', () => {
     }
   }
   const [board, run] = [new Board(), () => 1];
-  expect(ownCopy({ board, run })).toEqual({ board, run });
-  expect(ownCopy({ board }).board.size).toBe(9);
-  for (const value of [1, 'text', null, undefined]) expect(ownCopy(value)).toBe(value);
+  expect(deepCopy({ board, run })).toEqual({ board, run });
+  expect(deepCopy({ board }).board.size).toBe(9);
+  for (const value of [1, 'text', null, undefined]) expect(deepCopy(value)).toBe(value);
 });

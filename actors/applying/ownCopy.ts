@@ -4,7 +4,7 @@
  * Recursively copies plain objects, arrays, maps and sets. Functions and class instances are shared
  * with the original.
  */
-export function ownCopy<T>(value: T): T {
+export function deepCopy<T>(value: T): T {
   return copyValue(value, new Map()) as T;
 }
 

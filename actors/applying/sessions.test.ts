@@ -1,13 +1,13 @@
 /** Tests deduplication, acknowledgement and eviction in the session table. */
 import { describe, expect, it } from 'vitest';
-import { resultOverheadBytes, type SessionLimits, Sessions } from './sessions.js';
+import { resultOverheadBytes, type SessionLimits, SessionTable } from './sessions.js';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (value: Uint8Array) => new TextDecoder().decode(value);
 
 /** Returns a session table, with helpers that assign consecutive log indexes. */
 function createTable(limits: Partial<SessionLimits> = {}) {
-  const sessions = new Sessions([], limits);
+  const sessions = new SessionTable([], limits);
   let index = 0;
   const entry = (stampMs: number) => ({ index: ++index, stampMs });
   return {
@@ -26,7 +26,7 @@ function createTable(limits: Partial<SessionLimits> = {}) {
         const { index, threw: didThrow, bytes: cached } = decision.answer;
         return `${index}${didThrow ? ' threw' : ''} ${text(cached)}`;
       }
-      if (decision.type === 'fresh') sessions.remember(command, { threw, bytes: bytes(answer) });
+      if (decision.type === 'fresh') sessions.cacheResult(command, { threw, bytes: bytes(answer) });
       return decision.type;
     },
     ids: () => sessions.freeze().map(({ id }) => id),
@@ -132,7 +132,7 @@ describe('a session', () => {
     const command = { index: 2, stampMs: 0, sessionId: id, sequence: 1, firstUnacknowledged: 0 };
     const original = Buffer.from('kept');
     sessions.admit(command);
-    sessions.remember(command, { threw: false, bytes: original });
+    sessions.cacheResult(command, { threw: false, bytes: original });
     original.fill(0);
     expect(sessions.admit(command)).toMatchObject({ answer: { bytes: bytes('kept') } });
   });
@@ -142,8 +142,8 @@ describe('a session', () => {
     command(open(), 1);
     const entry = { index: 3, sessionId: 1, sequence: 1 };
     const answer = { threw: false, bytes: bytes('other') };
-    expect(() => sessions.remember(entry, answer)).toThrow('Exactly Once');
-    expect(() => sessions.remember({ ...entry, sessionId: 9 }, answer)).toThrow('Exactly Once');
+    expect(() => sessions.cacheResult(entry, answer)).toThrow('Exactly Once');
+    expect(() => sessions.cacheResult({ ...entry, sessionId: 9 }, answer)).toThrow('Exactly Once');
   });
 });
 

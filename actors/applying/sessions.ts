@@ -19,7 +19,7 @@
  */
 import type { Entry } from '../../machines/entry.js';
 import { invariant } from '../../machines/invariant.js';
-import { PassingMap } from '../pending/passingMap.js';
+import { ChurnMap } from '../pending/passingMap.js';
 
 export interface SessionLimits {
   /** Maximum number of open sessions. Default 4,096. */
@@ -53,7 +53,7 @@ export interface CachedResult {
 }
 
 /** An immutable session, as stored in a snapshot. */
-export interface Session {
+export interface SessionSnapshot {
   /** Index of its openSession entry. */
   readonly id: number;
   /** Log time of the session's latest entry, in ms. */
@@ -76,10 +76,10 @@ export type DedupDecision =
   /** The sequence number is beyond the window. The entry has no effect. */
   | { readonly type: 'tooFar' };
 
-interface MutableSession extends Omit<Session, 'answers'> {
+interface MutableSession extends Omit<SessionSnapshot, 'answers'> {
   touchedMs: number;
   firstUnacknowledged: number;
-  readonly answers: PassingMap<number, CachedResult>;
+  readonly answers: ChurnMap<number, CachedResult>;
   /** Total size of the session's cached results, including overhead. */
   bytes: number;
   /** Copy-on-write marker: the session is mutable only in the table's current generation. */
@@ -91,19 +91,19 @@ const expired: DedupDecision = { type: 'expired' };
 const forgotten: DedupDecision = { type: 'forgotten' };
 const tooFar: DedupDecision = { type: 'tooFar' };
 
-export class Sessions {
+export class SessionTable {
   readonly #limits: SessionLimits;
   /** Sessions by id, least recently used first. */
-  readonly #sessions = new PassingMap<number, MutableSession>();
+  readonly #sessions = new ChurnMap<number, MutableSession>();
   #resultBytes = 0;
   #generation = 0;
 
   /** Creates an empty table, or restores one from a snapshot's sessions. */
-  constructor(restored: Iterable<Session> = [], limits: Partial<SessionLimits> = {}) {
+  constructor(restored: Iterable<SessionSnapshot> = [], limits: Partial<SessionLimits> = {}) {
     this.#limits = { ...sessionLimits, ...limits };
     for (const session of restored) {
       const bytes = sum([...session.answers.values()].map(sizeOfResult));
-      const answers = new PassingMap(session.answers);
+      const answers = new ChurnMap(session.answers);
       this.#sessions.set(session.id, { ...session, answers, bytes, generation: 0 });
       this.#resultBytes += bytes;
     }
@@ -126,7 +126,7 @@ export class Sessions {
       id: index,
       touchedMs: stampMs,
       firstUnacknowledged: 1,
-      answers: new PassingMap(),
+      answers: new ChurnMap(),
       bytes: 0,
       generation: this.#generation,
     });
@@ -156,7 +156,7 @@ export class Sessions {
   }
 
   /** Caches the result of a `fresh` command that has just been applied. */
-  remember(
+  cacheResult(
     entry: Pick<Entry, 'index' | 'sessionId' | 'sequence'>,
     result: Pick<CachedResult, 'threw' | 'bytes'>,
   ): void {
@@ -176,7 +176,7 @@ export class Sessions {
    * Returns a point-in-time view of the table, at the cost of one shallow copy per session. A
    * session's results are copied when it is next modified.
    */
-  freeze(): readonly Session[] {
+  freeze(): readonly SessionSnapshot[] {
     this.#generation++;
     const sessions = [...this.#sessions.all.values()];
     return sessions.map((session) => ({ ...session, answers: session.answers.all }));
@@ -196,7 +196,7 @@ export class Sessions {
     if (existing === undefined) return undefined;
     const isFrozen = existing.generation !== this.#generation;
     const session = isFrozen
-      ? { ...existing, answers: new PassingMap(existing.answers.all), generation: this.#generation }
+      ? { ...existing, answers: new ChurnMap(existing.answers.all), generation: this.#generation }
       : existing;
     session.touchedMs = nowMs;
     this.#sessions.delete(id);

@@ -2,16 +2,16 @@
 import { describe, expect, it } from 'vitest';
 import { ByteFeed } from '../wire/byteFeed.js';
 import { ByteWriter } from '../wire/bytes.js';
-import { type Session, sessionLimits } from './sessions.js';
+import { type SessionSnapshot, sessionLimits } from './sessions.js';
 import { decodeSessions, encodeSessions } from './sessionsFormat.js';
 
 const large = new Uint8Array(66_000).fill(7);
 
-function session(id: number, results: Session['answers'] = new Map()): Session {
+function session(id: number, results: SessionSnapshot['answers'] = new Map()): SessionSnapshot {
   return { id, touchedMs: 1_700_000_000_000, firstUnacknowledged: 5, answers: results };
 }
 
-const frozen: readonly Session[] = [
+const frozen: readonly SessionSnapshot[] = [
   session(12),
   session(
     3,
@@ -42,7 +42,7 @@ function writeResult(writer: ByteWriter, sequence: number, threw: number, length
   writer.u32(length);
 }
 
-function read(snapshot: Uint8Array, chunkBytes = snapshot.length): Session[] | undefined {
+function read(snapshot: Uint8Array, chunkBytes = snapshot.length): SessionSnapshot[] | undefined {
   const feed = new ByteFeed(decodeSessions());
   for (let offset = 0; offset < snapshot.length; offset += chunkBytes)
     feed.push(snapshot.subarray(offset, offset + chunkBytes));

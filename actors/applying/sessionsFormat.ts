@@ -14,13 +14,13 @@
  * | bytes                                                       | variable      |
  */
 
-import type { WantingBytes } from '../wire/byteFeed.js';
+import type { ByteParser } from '../wire/byteFeed.js';
 import { ByteReader, ByteWriter } from '../wire/bytes.js';
 import {
   type CachedResult,
   resultOverheadBytes,
-  type Session,
   type SessionLimits,
+  type SessionSnapshot,
   sessionLimits,
 } from './sessions.js';
 
@@ -30,11 +30,11 @@ const sessionHeaderBytes = 3 * 8 + 4;
 const resultHeaderBytes = 2 * 8 + 1 + 4;
 
 /** Lazily encodes a frozen table as slices. Callers must not modify the slices. */
-export function encodeSessions(sessions: readonly Session[]): Iterable<Uint8Array> {
+export function encodeSessions(sessions: readonly SessionSnapshot[]): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => encodeSlices(sessions) };
 }
 
-function* encodeSlices(sessions: readonly Session[]): Generator<Uint8Array> {
+function* encodeSlices(sessions: readonly SessionSnapshot[]): Generator<Uint8Array> {
   const writer = new ByteWriter(sliceBytes);
   writer.u32(sessions.length);
   for (const session of sessions) {
@@ -67,10 +67,12 @@ function takeSlice(writer: ByteWriter): Uint8Array {
  * Decodes a table from a `ByteFeed`, copying each result into its own buffer. Throws a RangeError
  * if the input is malformed or exceeds `limits`; sizes are checked before allocating.
  */
-export function* decodeSessions(limits: SessionLimits = sessionLimits): WantingBytes<Session[]> {
+export function* decodeSessions(
+  limits: SessionLimits = sessionLimits,
+): ByteParser<SessionSnapshot[]> {
   const count = new ByteReader(yield 4).u32();
   checkLimit('sessions', count, limits.sessionsMax);
-  const sessions: Session[] = [];
+  const sessions: SessionSnapshot[] = [];
   const ids = new Set<number>();
   let bytesLeft = limits.answerBytesMax;
   while (sessions.length < count) {
@@ -96,7 +98,7 @@ export function* decodeSessions(limits: SessionLimits = sessionLimits): WantingB
   return sessions;
 }
 
-function* decodeResult(bytesLeft: number): WantingBytes<[number, CachedResult]> {
+function* decodeResult(bytesLeft: number): ByteParser<[number, CachedResult]> {
   const head = new ByteReader(yield resultHeaderBytes);
   const sequence = head.u53();
   const index = head.u53();

@@ -2,14 +2,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ByteFeed } from '../wire/byteFeed.js';
-import { resultOverheadBytes, type Session, Sessions } from './sessions.js';
+import { resultOverheadBytes, type SessionSnapshot, SessionTable } from './sessions.js';
 import { decodeSessions, encodeSessions } from './sessionsFormat.js';
 
-function encoded(frozen: readonly Session[]): Uint8Array {
+function encoded(frozen: readonly SessionSnapshot[]): Uint8Array {
   return Buffer.concat([...encodeSessions(frozen)]);
 }
 
-function decoded(snapshot: Uint8Array): readonly Session[] {
+function decoded(snapshot: Uint8Array): readonly SessionSnapshot[] {
   const feed = new ByteFeed(decodeSessions());
   feed.push(snapshot);
   return feed.result!;
@@ -54,11 +54,11 @@ describe('the session table under random operations', () => {
   it('deduplicates, respects its limits, and keeps frozen views unchanged', () => {
     const seen = new Set<string>();
     const check = (history: readonly Step[]) => {
-      let sessions = new Sessions([], limits);
+      let sessions = new SessionTable([], limits);
       let stampMs = 0;
       const opened: number[] = [];
       const applied = new Map<string, { index: number; threw: boolean; bytes: Uint8Array }>();
-      const views: { frozen: readonly Session[]; bytes: Uint8Array }[] = [];
+      const views: { frozen: readonly SessionSnapshot[]; bytes: Uint8Array }[] = [];
       for (const [position, step] of history.entries()) {
         const index = position + 1;
         stampMs += step.afterMs;
@@ -71,7 +71,7 @@ describe('the session table under random operations', () => {
         if (kind === 'freeze' || kind === 'restore') {
           const frozen = sessions.freeze();
           views.push({ frozen, bytes: encoded(frozen) });
-          if (kind === 'restore') sessions = new Sessions(decoded(encoded(frozen)), limits);
+          if (kind === 'restore') sessions = new SessionTable(decoded(encoded(frozen)), limits);
         }
         if (kind !== 'command') continue;
         const decision = sessions.admit(entry);
@@ -82,7 +82,7 @@ describe('the session table under random operations', () => {
         expect(applied.has(key)).toBe(false);
         const result = { threw: answer.length % 2 === 1, bytes: answer };
         applied.set(key, { index, ...result });
-        sessions.remember(entry, result);
+        sessions.cacheResult(entry, result);
         expect(sessions.size).toBeLessThanOrEqual(limits.sessionsMax);
         expect(sessions.answerBytes).toBeLessThanOrEqual(limits.answerBytesMax);
       }
@@ -94,8 +94,8 @@ describe('the session table under random operations', () => {
 
   it('is the same after restores as after applying the whole log', () => {
     const check = (history: readonly Step[]) => {
-      let restoring = new Sessions([], limits);
-      const uninterrupted = new Sessions([], limits);
+      let restoring = new SessionTable([], limits);
+      const uninterrupted = new SessionTable([], limits);
       let stampMs = 0;
       for (const [position, step] of history.entries()) {
         stampMs += step.afterMs;
@@ -108,12 +108,12 @@ describe('the session table under random operations', () => {
           firstUnacknowledged,
         };
         if (step.kind === 'restore')
-          restoring = new Sessions(decoded(encoded(restoring.freeze())), limits);
+          restoring = new SessionTable(decoded(encoded(restoring.freeze())), limits);
         for (const sessions of [uninterrupted, restoring]) {
           if (step.kind === 'open') sessions.open(entry);
           if (step.kind === 'close') sessions.close(entry);
           if (step.kind !== 'command' || sessions.admit(entry).type !== 'fresh') continue;
-          sessions.remember(entry, { threw: false, bytes: answer });
+          sessions.cacheResult(entry, { threw: false, bytes: answer });
         }
         expect(encoded(restoring.freeze())).toEqual(encoded(uninterrupted.freeze()));
         expect(restoring.answerBytes).toBe(uninterrupted.answerBytes);

@@ -47,7 +47,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
   /** Replaces the state with the output of `snapshot`. Chunk boundaries may differ. */
   restore(chunks: Iterable<Uint8Array>): void;
   /** Incremental `restore`, for states so large that restoring would block the event loop. */
-  beginRestore?(): Restoring;
+  beginRestore?(): IncrementalRestore;
   /**
    * Called at startup before the recovered log is replayed. Returns a function that is called when
    * the replay ends, before the first new entry. Use it to suppress side effects; the state must
@@ -85,7 +85,7 @@ export class CannotApply extends RaftError {
 }
 
 /** An incremental restore. The old state stays in effect until `finish` succeeds. */
-export interface Restoring {
+export interface IncrementalRestore {
   push(chunk: Uint8Array): void;
   finish(): void;
 }

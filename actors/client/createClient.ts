@@ -1,7 +1,7 @@
 /** `createClient`: the public client of a remote cluster. */
 import type { MakeStateMachine } from '../applying/stateMachine.js';
 import { type Clock, systemClock } from '../time/clock.js';
-import { type AsyncClientOptions, PromisingClient } from './promisingClient.js';
+import { AsyncClient, type AsyncClientOptions } from './promisingClient.js';
 import type { RequestPort } from './sessionClient.js';
 
 export interface ClientOptions extends Omit<AsyncClientOptions, 'clock' | 'port'> {
@@ -14,7 +14,7 @@ export interface ClientOptions extends Omit<AsyncClientOptions, 'clock' | 'port'
 /** A typed, promise-based client. Each command is applied exactly once. */
 export interface Client<C, R, Q = void, A = unknown>
   extends Pick<
-    PromisingClient<C, R, Q, A>,
+    AsyncClient<C, R, Q, A>,
     'execute' | 'query' | 'watch' | 'stop' | typeof Symbol.asyncDispose
   > {}
 
@@ -30,7 +30,7 @@ export function createClient<C, R, Q = void, A = unknown>(
   options: ClientOptions,
 ): Client<C, R, Q, A> {
   const { clock = systemClock(), port, ...rest } = options;
-  const client = new PromisingClient<C, R, Q, A>({ ...rest, port, clock });
+  const client = new AsyncClient<C, R, Q, A>({ ...rest, port, clock });
   let stopping: Promise<void> | undefined;
   const stop = (): Promise<void> => {
     stopping ??= client.stop().then(() => new Promise((resolve) => port.close(resolve)));

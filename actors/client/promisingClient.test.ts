@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { RaftError } from '../raftError.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { type AsyncClientOptions, PromisingClient } from './promisingClient.js';
+import { AsyncClient, type AsyncClientOptions } from './promisingClient.js';
 
 const json = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
 
@@ -18,7 +18,7 @@ function createTestClient(options: Partial<AsyncClientOptions> = {}) {
       else done({ type: 'done', index: 7, bytes: new Uint8Array(0) });
     },
   };
-  const client = new PromisingClient<unknown, unknown, unknown, unknown>({
+  const client = new AsyncClient<unknown, unknown, unknown, unknown>({
     port,
     clock,
     ...options,

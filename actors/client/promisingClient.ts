@@ -46,7 +46,7 @@ const errorCodeByCause: Readonly<Record<CallFailureCause, RaftErrorCode>> = {
   stopped: 'RAFT_STOPPED',
 };
 
-export class PromisingClient<C, R, Q = never, A = never> implements AsyncDisposable {
+export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable {
   readonly #client: SessionClient;
   readonly #watches: WatchRequests;
   readonly #codec: Codec;
@@ -88,7 +88,7 @@ export class PromisingClient<C, R, Q = never, A = never> implements AsyncDisposa
         reject(signal?.reason as Error);
       };
       signal?.addEventListener('abort', abort, { once: true });
-      cancel = this.#watches.ask(bytes, (outcome) => {
+      cancel = this.#watches.add(bytes, (outcome) => {
         signal?.removeEventListener('abort', abort);
         this.#settle(outcome, { signal, resolve, reject });
       });
@@ -114,7 +114,7 @@ export class PromisingClient<C, R, Q = never, A = never> implements AsyncDisposa
       let requestId = 0;
       const abort = () => this.#client.abort(requestId);
       signal?.addEventListener('abort', abort, { once: true });
-      requestId = this.#client.ask(kind, bytes, timeoutMs, (outcome) => {
+      requestId = this.#client.submit(kind, bytes, timeoutMs, (outcome) => {
         signal?.removeEventListener('abort', abort);
         this.#settle(outcome, { signal, resolve, reject });
       });

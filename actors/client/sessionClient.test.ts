@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
-import { Sessions } from '../applying/sessions.js';
+import { SessionTable } from '../applying/sessions.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { SessionClient } from './sessionClient.js';
 
@@ -24,7 +24,7 @@ function scriptedClient(settings = {}) {
   const client = new SessionClient({ port, clock, settings });
   const outcomes: string[] = [];
   const submit = (kind: 'command' | 'query', content: string, timeoutMs = 1_000) =>
-    client.ask(kind, bytes(content), timeoutMs, (outcome) =>
+    client.submit(kind, bytes(content), timeoutMs, (outcome) =>
       outcomes.push(`${content}: ${describeOutcome(outcome)}`),
     );
   return { clock, calls, client, outcomes, ask: submit };
@@ -97,9 +97,9 @@ describe('SessionClient', () => {
       },
     };
     const client = new SessionClient({ port, clock });
-    client.ask('command', bytes('a'), 100, () => {
+    client.submit('command', bytes('a'), 100, () => {
       seen.push('answered');
-      client.ask('command', bytes('b'), 100, () => seen.push('answered'));
+      client.submit('command', bytes('b'), 100, () => seen.push('answered'));
       seen.push('asked');
     });
     expect(seen).toEqual([
@@ -177,7 +177,7 @@ const load: fc.Arbitrary<readonly PlannedRequest[]> = fc.array(
 class FaultyCluster {
   readonly clock: ManualClock;
   readonly #behaviors: readonly NetworkBehavior[];
-  readonly #sessions = new Sessions([], { sessionsMax: 2, sessionExpiryMs: 400 });
+  readonly #sessions = new SessionTable([], { sessionsMax: 2, sessionExpiryMs: 400 });
   #calls = 0;
   #index = 0;
   /** The payload of each applied command, once per application. */
@@ -227,7 +227,7 @@ class FaultyCluster {
     switch (decision.type) {
       case 'fresh':
         this.applied.push(text(content));
-        this.#sessions.remember(entry, { threw: false, bytes: content });
+        this.#sessions.cacheResult(entry, { threw: false, bytes: content });
         return { type: 'done', index: entry.index, bytes: content };
       case 'answered':
         return { type: 'done', index: decision.answer.index, bytes: decision.answer.bytes };
@@ -258,7 +258,7 @@ describe('SessionClient with a session table and a faulty network', () => {
         clock.advance(afterMs);
         if (index % otherSessionEvery === otherSessionEvery - 1) cluster.openOtherSession();
         const content = `${kind} ${index}`;
-        const requestId = client.ask(kind, bytes(content), timeoutMs, (outcome) => {
+        const requestId = client.submit(kind, bytes(content), timeoutMs, (outcome) => {
           expect(outcomes.has(content)).toBe(false);
           outcomes.set(content, outcome);
         });

@@ -11,7 +11,7 @@ import type {
   ClientSettings,
 } from '../../machines/client/clientContext.js';
 import { type ClientStepper, createClientStepper } from '../../machines/client/clientStepper.js';
-import { Numbered } from '../pending/numbered.js';
+import { SequenceMap } from '../pending/numbered.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 
@@ -33,13 +33,13 @@ export interface SessionClientOptions {
 }
 
 /** Receives a request's outcome. Called once; must not throw. */
-export type TakeOutcome = (outcome: CallOutcome) => void;
+export type OutcomeCallback = (outcome: CallOutcome) => void;
 
 export class SessionClient {
   readonly #port: RequestPort;
   readonly #clock: Clock;
   readonly #stepper: ClientStepper;
-  readonly #callbacks = new Numbered<TakeOutcome>();
+  readonly #callbacks = new SequenceMap<OutcomeCallback>();
   readonly #events: ClientEvent[] = [];
   #isStepping = false;
   #lastRequestId = 0;
@@ -58,7 +58,12 @@ export class SessionClient {
    * Submits a command (applied exactly once, sent in call order) or a linearizable query. Calls
    * `done` once, within about `timeoutMs`. Returns the request's id, for `abort`.
    */
-  ask(kind: 'command' | 'query', bytes: Uint8Array, timeoutMs: number, done: TakeOutcome): number {
+  submit(
+    kind: 'command' | 'query',
+    bytes: Uint8Array,
+    timeoutMs: number,
+    done: OutcomeCallback,
+  ): number {
     const requestId = ++this.#lastRequestId;
     this.#callbacks.set(requestId, done);
     this.#dispatch({ type: 'ask', number: requestId, kind, bytes, timeoutMs, atMs: this.#nowMs() });

@@ -17,7 +17,7 @@ function scriptedWatches() {
     void calls.push({ request: sent, answer });
   const watches = new WatchRequests({ port: { request }, clock });
   const outcomes: CallOutcome[] = [];
-  const addWatch = () => watches.ask(bytes, (outcome) => outcomes.push(outcome));
+  const addWatch = () => watches.add(bytes, (outcome) => outcomes.push(outcome));
   return { clock, calls, watches, outcomes, ask: addWatch };
 }
 

@@ -5,7 +5,7 @@
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
-import type { RequestPort, TakeOutcome } from './sessionClient.js';
+import type { OutcomeCallback, RequestPort } from './sessionClient.js';
 
 /** Initial backoff after a rejection or a lost connection, in ms. It doubles with each retry. */
 const retryMinMs = 20;
@@ -14,7 +14,7 @@ const retryMaxMs = 1_000;
 
 interface PendingWatch {
   readonly bytes: Uint8Array;
-  readonly done: TakeOutcome;
+  readonly done: OutcomeCallback;
   backoffMs: number;
   cancelRetry: Cancel | undefined;
 }
@@ -34,7 +34,7 @@ export class WatchRequests {
    * Starts a watch and returns a cancel function. Unless cancelled, calls `done` once: with the
    * state machine's result, or when the client stops.
    */
-  ask(bytes: Uint8Array, done: TakeOutcome): Cancel {
+  add(bytes: Uint8Array, done: OutcomeCallback): Cancel {
     const watch: PendingWatch = { bytes, done, backoffMs: retryMinMs, cancelRetry: undefined };
     if (this.#isStopped) {
       done(stoppedOutcome);

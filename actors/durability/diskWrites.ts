@@ -9,7 +9,7 @@ import type { Entry, ServerId } from '../../machines/entry.js';
 import { RaftError } from '../raftError.js';
 import type { ServerTime } from '../serverTime.js';
 import type { LogStore } from '../store/logStore.js';
-import { replacement } from '../store/remedy.js';
+import { replaceServerRemedy } from '../store/remedy.js';
 import { DiskMonitor } from './diskMonitor.js';
 import { DurabilityGate } from './durabilityGate.js';
 
@@ -40,7 +40,7 @@ export class DiskWrites {
       clock,
       stallMs,
       recentLatencyMs: () => pace.syncMs,
-      onLatencySample: (ms) => pace.synced(ms),
+      onLatencySample: (ms) => pace.recordSync(ms),
       findRoom: () => store.findRoom(),
       onChange: (disk) => {
         changed(disk);
@@ -70,7 +70,7 @@ export class DiskWrites {
   write(write: Persist, leaderId: ServerId | undefined): void {
     const { id, store } = this.#options;
     assertKeepsCommitted(write, this.#recoveredCommitIndex, id, leaderId);
-    this.#gate.wrote(write);
+    this.#gate.onWrite(write);
     this.#monitor.onWrite(write.number, payloadBytes(write.entries));
     store.append(write);
   }
@@ -78,10 +78,10 @@ export class DiskWrites {
   /** Handles the store's report that all writes up to `number` are durable. */
   onPersisted(number: number): void {
     const { time, post } = this.#options;
-    const lastIndex = this.#gate.persisted(number);
+    const lastIndex = this.#gate.onPersisted(number);
     this.#monitor.onPersisted(number);
     post({ type: 'persisted', number, lastIndex, atMs: time.clock.monotonicMs() });
-    this.#gate.open();
+    this.#gate.releaseReady();
   }
 
   setHasFreeSpace(hasFreeSpace: boolean): void {
@@ -122,6 +122,6 @@ export function assertKeepsCommitted(
       `would replace those from ${from} to ${commitIndex} here. Another server has lost what it ` +
       'acknowledged, as with an older copy of its folder. ' +
       `Server ${id} stopped, and keeps its log. To keep these entries, stop all servers, and let ` +
-      `${id} go on alone with "raftchart recover"; to give them up, ${replacement}`,
+      `${id} go on alone with "raftchart recover"; to give them up, ${replaceServerRemedy}`,
   );
 }

@@ -13,7 +13,7 @@ function createGate() {
     gate.send({ type: 'send', to: 'S2', message, awaits });
   };
   const write = (number: number, lastIndex = number) =>
-    gate.wrote({
+    gate.onWrite({
       type: 'persist',
       number,
       currentTerm: 1,
@@ -30,7 +30,7 @@ describe('the durability gate', () => {
     const { gate, left: released, send, write } = createGate();
     send(1, 0);
     write(1);
-    gate.persisted(1);
+    gate.onPersisted(1);
     send(2, 1);
     expect(released).toEqual([1, 2]);
   });
@@ -39,13 +39,13 @@ describe('the durability gate', () => {
     const { gate, left: released, send, write } = createGate();
     write(1);
     send(1, 1);
-    gate.open();
+    gate.releaseReady();
     expect(released).toEqual([]);
-    gate.persisted(1);
+    gate.onPersisted(1);
     expect(released).toEqual([]);
-    gate.open();
+    gate.releaseReady();
     expect(released).toEqual([1]);
-    gate.open();
+    gate.releaseReady();
     expect(released).toEqual([1]);
   });
 
@@ -56,11 +56,11 @@ describe('the durability gate', () => {
     send(2, 4);
     send(3, 1);
     send(4, 3);
-    gate.persisted(3);
-    gate.open();
+    gate.onPersisted(3);
+    gate.releaseReady();
     expect(released).toEqual([1, 3, 4]);
-    gate.persisted(4);
-    gate.open();
+    gate.onPersisted(4);
+    gate.releaseReady();
     expect(released).toEqual([1, 3, 4, 2]);
   });
 
@@ -69,17 +69,17 @@ describe('the durability gate', () => {
     write(1, 7);
     write(2, 9);
     write(3, 4); // a conflicting suffix was truncated
-    expect(gate.persisted(2)).toBe(9);
-    expect(gate.persisted(3)).toBe(4);
+    expect(gate.onPersisted(2)).toBe(9);
+    expect(gate.onPersisted(3)).toBe(4);
   });
 
   it('ignores a repeated or older completion', () => {
     const { gate, left: released, send, write } = createGate();
     write(1, 5);
     write(2, 6);
-    expect(gate.persisted(2)).toBe(6);
-    expect(gate.persisted(2)).toBe(0);
-    expect(gate.persisted(1)).toBe(0);
+    expect(gate.onPersisted(2)).toBe(6);
+    expect(gate.onPersisted(2)).toBe(0);
+    expect(gate.onPersisted(1)).toBe(0);
     expect(gate.durableWrite).toBe(2);
     send(1, 2);
     expect(released).toEqual([1]);
@@ -103,16 +103,16 @@ describe('the durability gate', () => {
           send(awaits.push(Math.max(0, writes - step.back)) - 1, awaits.at(-1)!);
         else {
           const number = Math.max(durable, writes - step.back);
-          const lastIndex = gate.persisted(number);
+          const lastIndex = gate.onPersisted(number);
           if (number > durable) expect(lastIndex).toBe(number * 10);
           durable = number;
-          gate.open();
+          gate.releaseReady();
         }
         for (const sent of released.slice(checked))
           expect(awaits[sent]).toBeLessThanOrEqual(durable);
       }
-      gate.persisted(writes);
-      gate.open();
+      gate.onPersisted(writes);
+      gate.releaseReady();
       expect(released.toSorted((a, b) => a - b)).toEqual(awaits.map((_, number) => number));
     });
     fc.assert(property, { seed: 1, numRuns: 200 });

@@ -20,7 +20,7 @@ export class DurabilityGate {
   }
 
   /** Records a write that was passed to the store. */
-  wrote(write: Persist): void {
+  onWrite(write: Persist): void {
     this.#pendingWrites.push({ number: write.number, lastIndex: write.lastIndex });
   }
 
@@ -33,7 +33,7 @@ export class DurabilityGate {
   }
 
   /** Marks all writes up to `number` durable. Returns the last log index as of that write. */
-  persisted(number: number): number {
+  onPersisted(number: number): number {
     this.#durableWrite = Math.max(this.#durableWrite, number);
     const firstPending = this.#pendingWrites.findIndex((write) => write.number > number);
     const completed = this.#pendingWrites.splice(
@@ -44,7 +44,7 @@ export class DurabilityGate {
   }
 
   /** Sends the held messages whose writes are durable. */
-  open(): void {
+  releaseReady(): void {
     if (this.#held.length === 0) return;
     const held = this.#held;
     this.#held = held.filter((send) => send.awaits > this.#durableWrite);

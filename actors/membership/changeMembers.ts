@@ -47,7 +47,7 @@ type ChangeCallback = (error?: Error) => void;
 const pollIntervalMs = 20;
 
 /** Requests a change and resolves when it is complete. Rejects with a {@link RaftError}. */
-export async function changeMembers(
+export async function requestMembersChange(
   options: PendingChangeOptions,
   change: MembersChange,
   { signal }: ChangeOptions = {},
@@ -177,7 +177,7 @@ class PendingChange {
 }
 
 /** Returns a view of the log of whichever server has the highest commit index. */
-export function furthestLog(servers: () => readonly ServerActor[]): ChangeLog {
+export function mostAdvancedLog(servers: () => readonly ServerActor[]): ChangeLog {
   const highest = (valueOf: (server: ServerActor) => number) =>
     Math.max(0, ...servers().map(valueOf));
   return {

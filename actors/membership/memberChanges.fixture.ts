@@ -6,7 +6,7 @@ import type { ServerId } from '../../machines/entry.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import type { MembersChange } from '../membersFormat.js';
 import type { Random } from '../random.js';
-import { bootstrapServer, createServer, insideOf, joinServer, type Server } from '../server.js';
+import { bootstrapServer, createServer, internalsOf, joinServer, type Server } from '../server.js';
 import type { ServerActor } from '../serverActor.js';
 import type { LogStore } from '../store/logStore.js';
 import { memoryStore } from '../store/memoryStore.js';
@@ -82,7 +82,7 @@ export class ChangingCluster {
     this.servers.set(id, server);
     const events: string[] = [];
     this.events[id] = events;
-    insideOf(server).actor.events$.subscribe((event) =>
+    internalsOf(server).actor.events$.subscribe((event) =>
       events.push(event.type === 'electionStarted' ? `stood: ${event.reason}` : event.type),
     );
     await this.#env.settled(server.start());
@@ -93,7 +93,7 @@ export class ChangingCluster {
     const find = () =>
       [...this.servers.values()].find((server) => server.status().role === 'leader');
     await this.#env.eventually(() => find() !== undefined);
-    return insideOf(find()!).actor;
+    return internalsOf(find()!).actor;
   }
 
   /**

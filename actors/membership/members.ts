@@ -30,11 +30,11 @@ import { membersLevel, votersOf } from '../../machines/change.js';
 import { type Configuration, type Member, serversOf } from '../../machines/configuration.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
-import { objectionToChange } from '../../machines/rules/changing.js';
+import { changeRejectionReason } from '../../machines/rules/changing.js';
 import type { MembersChange, MembersReport } from '../membersFormat.js';
 import { membersOf } from '../observing/status.js';
-import type { ReadDone } from '../pending/readQueue.js';
-import { StateWaits } from '../pending/stateWaits.js';
+import type { ReadCallback } from '../pending/readQueue.js';
+import { IndexWaiters } from '../pending/stateWaits.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { Transport, TransportOptions } from '../transport/transport.js';
 import { handshakeWithLearners } from './learnerHandshake.js';
@@ -76,7 +76,7 @@ export class MembershipManager {
   readonly #options: MembershipManagerOptions;
   /** Store ids by server id, as learned in handshakes. */
   readonly #storeIds = new Map<ServerId, string>();
-  readonly #waits = new StateWaits();
+  readonly #waits = new IndexWaiters();
   #lastConfiguration: Configuration | undefined;
   #isCommitted = true;
   #leaderId: ServerId | undefined;
@@ -116,7 +116,7 @@ export class MembershipManager {
     const hasChanged =
       config !== this.#lastConfiguration || (!this.#isCommitted && commitIndex >= config.index);
     if (!hasChanged && leaderId === this.#leaderId) return;
-    if (config !== this.#lastConfiguration) this.#waits.reached(config.index);
+    if (config !== this.#lastConfiguration) this.#waits.advanceTo(config.index);
     this.#lastConfiguration = config;
     this.#isCommitted = commitIndex >= config.index;
     this.#leaderId = leaderId;
@@ -131,7 +131,7 @@ export class MembershipManager {
    * Calls `done` once the log has a configuration after `index`, or with an error if the server
    * stops. Returns a cancel function.
    */
-  whenConfigurationAfter(index: number, done: ReadDone): Cancel {
+  whenConfigurationAfter(index: number, done: ReadCallback): Cancel {
     return this.#waits.add(index + 1, done);
   }
 
@@ -216,7 +216,7 @@ export class MembershipManager {
     const { configuration: config } = context;
     return (
       validateChange(change, config, this.#knownMembers(config)) ??
-      objectionToChange(context, event) ??
+      changeRejectionReason(context, event) ??
       (config.level < membersLevel ? this.#checkFeatureLevels(event.wanted, change) : undefined)
     );
   }

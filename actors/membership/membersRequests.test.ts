@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { changingCluster } from '../../properties/support/changingCluster.js';
 import { decodeReport } from '../membersFormat.js';
-import { insideOf } from '../server.js';
+import { internalsOf } from '../server.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 
 const threeIds = ['a', 'b', 'c'];
@@ -45,7 +45,7 @@ describe('a long-polling membership request', () => {
   /** Sends the request of a client that knows the configuration at `index`. */
   async function longPoll(index: number) {
     const cluster = await changingCluster(['a'], ['b']);
-    const { port } = insideOf(cluster.servers.get('a')!);
+    const { port } = internalsOf(cluster.servers.get('a')!);
     const responses: ForwardAnswer[] = [];
     const request = { kind: 'members', sessionId: 0, sequence: index } as const;
     const bytes = new Uint8Array(0);

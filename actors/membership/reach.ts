@@ -18,7 +18,7 @@ export function peersOf(
   currentPeers: Readonly<Record<ServerId, string>> = {},
 ): Reach {
   const { configuration, leaderId = '' } = context;
-  const configurations = configurationsInForce(context).toReversed();
+  const configurations = activeConfigurations(context).toReversed();
   const members = configurations.flatMap((config) => [...config.outgoing, ...config.members]);
   const [servers, stores] = [fieldById(members, 'address'), fieldById(members, 'storeId')];
   const { level, founding, index } = configuration;
@@ -40,7 +40,7 @@ export function fieldById(
  * Returns the latest configuration and, if it is uncommitted, the previous one. The previous one is
  * always committed, because configurations are appended one at a time.
  */
-export function configurationsInForce(context: ServerContext): readonly Configuration[] {
+export function activeConfigurations(context: ServerContext): readonly Configuration[] {
   const { log, snapshot, commitIndex, configuration } = context;
   if (configuration.index <= commitIndex) return [configuration];
   for (let i = configuration.index - 1; i >= log.firstIndex; i--) {

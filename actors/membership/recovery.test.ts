@@ -7,7 +7,7 @@ import { bootstrapServer, createServer, type Server } from '../server.js';
 import { walStore } from '../store/wal/walStore.js';
 import { systemClock } from '../time/clock.js';
 import { memoryNetwork } from '../transport/memoryTransport.js';
-import { isAlone, objectionToRecovery, recoverAlone } from './recovery.js';
+import { isSoleMember, recoverAsSoleMember, validateRecovery } from './recovery.js';
 import { surveyFolder } from './survey.js';
 
 const servers = { s1: 'one:1', s2: 'two:1', s3: 'three:1' };
@@ -51,14 +51,14 @@ function createOn(id: string, disk: SectorDisk) {
 it('lets a survivor lead with all its data, and retires the other ids', async () => {
   const [, disk] = disks;
   const survey = await surveyDisk(disk!);
-  expect([isAlone(survey), objectionToRecovery(survey)]).toEqual([false, undefined]);
+  expect([isSoleMember(survey), validateRecovery(survey)]).toEqual([false, undefined]);
   expect(survey.commitIndex).toBeGreaterThan(increments / 2);
   expect(survey.last.index).toBeGreaterThanOrEqual(survey.commitIndex);
-  await promisify(recoverAlone)(storeOn(disk!), survey);
+  await promisify(recoverAsSoleMember)(storeOn(disk!), survey);
 
   const after = await surveyDisk(disk!);
   expect(after.currentTerm).toBeGreaterThan(survey.currentTerm);
-  expect([isAlone(after), after.identity.membersChanged]).toEqual([true, true]);
+  expect([isSoleMember(after), after.identity.membersChanged]).toEqual([true, true]);
   const { retired, level, founding } = after.configuration;
   expect([changeState(after.configuration), retired, level, founding]).toEqual([
     'settled',
@@ -76,7 +76,7 @@ it('writes nothing if the folder has changed or is in use', async () => {
   const [disk] = disks;
   const survey = await surveyDisk(disk!);
   const older = { ...survey, last: { ...survey.last, index: survey.last.index - 1 } };
-  const recover = promisify(recoverAlone);
+  const recover = promisify(recoverAsSoleMember);
   await expect(recover(storeOn(disk!), older)).rejects.toThrow(/written .* meanwhile/u);
   expect(await surveyDisk(disk!)).toEqual(survey);
   const store = storeOn(disk!);
@@ -91,11 +91,9 @@ it('rejects a server that is not a member', async () => {
   const [, , disk] = disks;
   const survey = await surveyDisk(disk!);
   const identity = { ...survey.identity, serverId: 's9' };
-  expect(objectionToRecovery({ ...survey, identity })).toMatch(
-    /^server s9 is no member .* s1, s2/u,
-  );
+  expect(validateRecovery({ ...survey, identity })).toMatch(/^server s9 is no member .* s1, s2/u);
   const configuration = { ...survey.configuration, members: [] };
-  expect(objectionToRecovery({ ...survey, configuration })).toContain('was never added');
+  expect(validateRecovery({ ...survey, configuration })).toContain('was never added');
 });
 
 it('surveys an uninitialized folder as undefined', async () => {

@@ -8,10 +8,10 @@ import { singleServerConfiguration } from '../../machines/change.js';
 import { encodeConfiguration, serversOf } from '../../machines/configuration.js';
 import { proposal } from '../../machines/entry.js';
 import type { LogStore } from '../store/logStore.js';
-import type { Survey } from './survey.js';
+import type { FolderSurvey } from './survey.js';
 
 /** Returns why this folder's server cannot be recovered, or undefined if it can. */
-export function objectionToRecovery({ identity, configuration }: Survey): string | undefined {
+export function validateRecovery({ identity, configuration }: FolderSurvey): string | undefined {
   const { serverId, clusterId } = identity;
   const members = serversOf(configuration);
   if (members.includes(serverId)) return undefined;
@@ -21,7 +21,7 @@ export function objectionToRecovery({ identity, configuration }: Survey): string
 }
 
 /** Whether the server is the only member of its configuration. */
-export function isAlone({ identity, configuration }: Survey): boolean {
+export function isSoleMember({ identity, configuration }: FolderSurvey): boolean {
   return serversOf(configuration).join() === identity.serverId;
 }
 
@@ -29,9 +29,9 @@ export function isAlone({ identity, configuration }: Survey): boolean {
  * Makes a store's server the only member of its cluster, and calls `done` once that is durable.
  * Writes nothing if the store has changed since `survey` was taken.
  */
-export function recoverAlone(
+export function recoverAsSoleMember(
   store: LogStore,
-  survey: Survey,
+  survey: FolderSurvey,
   done: (error: Error | undefined) => void,
 ): void {
   const { identity, configuration, currentTerm, last, founding } = survey;

@@ -16,7 +16,7 @@ import { readWalFolder, recoveredFrom, type WalFolder } from '../store/wal/walFo
 import { snapshotFileName } from '../store/wal/walSnapshotName.js';
 import { SnapshotFiles } from '../store/wal/walSnapshots.js';
 
-export interface Survey {
+export interface FolderSurvey {
   readonly identity: Identity;
   readonly currentTerm: number;
   /** The last log entry; index 0 if there is none. */
@@ -39,10 +39,11 @@ const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'
  * Inspects an existing folder. Yields undefined if it was never initialized, and an error if it is
  * damaged or in use.
  */
-export function surveyFolder(disk: Disk, done: Done<Survey | undefined>): void {
+export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): void {
   disk.prepare((lockError, release) => {
     if (lockError !== undefined) return done(lockError, undefined);
-    const finish: Done<Survey | undefined> = (error, survey) => release(() => done(error, survey));
+    const finish: Done<FolderSurvey | undefined> = (error, survey) =>
+      release(() => done(error, survey));
     readWalFolder(disk, (error, folder) => {
       if (error !== undefined || folder === undefined) return finish(error, undefined);
       readNewestSnapshot(disk, folder, (readError, snapshot) => {
@@ -56,7 +57,7 @@ export function surveyFolder(disk: Disk, done: Done<Survey | undefined>): void {
 /** Reads and verifies the newest snapshot, if there is one. */
 function readNewestSnapshot(
   disk: Disk,
-  { newest, snapshots }: WalFolder,
+  { newestSnapshot: newest, snapshots }: WalFolder,
   done: Done<Snapshot>,
 ): void {
   if (newest === undefined) return done(undefined, noSnapshot);
@@ -74,14 +75,14 @@ function readNewestSnapshot(
       const isDamaged = error instanceof SnapshotDamaged;
       const file = `${disk.place}/${snapshotFileName(newest)}`;
       done(
-        isDamaged ? new StoreDamaged(file, error.offset, error.what, folderRemedy) : error,
+        isDamaged ? new StoreDamaged(file, error.offset, error.problem, folderRemedy) : error,
         noSnapshot,
       );
     });
   });
 }
 
-function surveyOf(recovered: Recovered, snapshot: Snapshot): Survey {
+function surveyOf(recovered: Recovered, snapshot: Snapshot): FolderSurvey {
   const { identity, currentTerm, base, entries, commitIndex = 0 } = recovered;
   const { index, term, stampMs } = entries.at(-1) ?? base;
   const configuration = recoveredConfiguration(recovered, snapshot);

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import type { Observer, InspectionEvent as XStateInspection } from 'xstate';
 import { server } from '../../machines/server.js';
-import { ActorStage } from '../../properties/support/actorStage.js';
+import { ActorHarness } from '../../properties/support/actorStage.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { appendEntries } from '../../properties/support/script.js';
 import { type InspectionEvent, inspectFeed } from './inspectFeed.js';
 
 /** Creates a leader, and collects its inspection events. */
 function inspectLeader() {
-  const stage = new ActorStage();
+  const stage = new ActorHarness();
   const events: InspectionEvent[] = [];
   const subscription = inspectFeed(stage.actor, (event) => events.push(event));
   stage.asServing();
@@ -46,7 +46,7 @@ describe('the inspection of a server', () => {
   it('names the sender of a message', () => {
     const { stage, events } = inspectLeader();
     events.length = 0;
-    stage.hears(appendEntries({ from: 'S2', term: 9 }));
+    stage.receives(appendEntries({ from: 'S2', term: 9 }));
     const [received] = ofType(events, '@xstate.event');
     expect(received!.sourceRef).toMatchObject({ sessionId: 'raft:S2' });
   });
@@ -83,7 +83,7 @@ describe('the inspection of a server', () => {
     const sent: { type: string; name?: string; sessionId: string }[] = [];
     const inspector = createInspector({ send: (event) => void sent.push(event) });
     const observer: Observer<XStateInspection> = inspector.inspect;
-    const stage = new ActorStage();
+    const stage = new ActorHarness();
     inspectFeed(stage.actor, observer);
     stage.asServing();
     // The inspector sends asynchronously, when idle.

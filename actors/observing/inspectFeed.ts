@@ -9,7 +9,7 @@ import type { Observable, Subscription } from 'rxjs';
 import type { ServerEvent } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import { type ServerSnapshot, server } from '../../machines/server.js';
-import type { Step } from '../serverActor.js';
+import type { ServerStep } from '../serverActor.js';
 
 /** A consumer of inspection events: a function, or an observer such as `inspector.inspect`. */
 export type Inspect =
@@ -77,7 +77,7 @@ interface PlainEvent {
 /** The part of a server actor that inspection needs. */
 interface InspectableActor {
   readonly id: ServerId;
-  readonly steps$: Observable<Step>;
+  readonly steps$: Observable<ServerStep>;
 }
 
 /**

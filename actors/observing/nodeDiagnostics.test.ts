@@ -1,6 +1,6 @@
 import diagnosticsChannel from 'node:diagnostics_channel';
 import { describe, expect, it, vi } from 'vitest';
-import { ActorStage } from '../../properties/support/actorStage.js';
+import { ActorHarness } from '../../properties/support/actorStage.js';
 import { type DiagnosticsMessage, eventsChannelName, publishEvents } from './nodeDiagnostics.js';
 
 describe('the diagnostics channel', () => {
@@ -8,7 +8,7 @@ describe('the diagnostics channel', () => {
   const listen = (message: unknown) => void messages.push(message as DiagnosticsMessage);
 
   it('publishes the events of a server until it is stopped', () => {
-    const stage = new ActorStage();
+    const stage = new ActorHarness();
     const stop = publishEvents(stage.actor);
     diagnosticsChannel.subscribe(eventsChannelName, listen);
     try {
@@ -25,7 +25,7 @@ describe('the diagnostics channel', () => {
   });
 
   it('publishes nothing without subscribers', () => {
-    const stage = new ActorStage();
+    const stage = new ActorHarness();
     const stop = publishEvents(stage.actor);
     const publish = vi.spyOn(diagnosticsChannel.channel(eventsChannelName), 'publish');
     stage.asServing();

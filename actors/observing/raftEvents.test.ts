@@ -10,11 +10,11 @@ import {
   requestVote,
   vote,
 } from '../../properties/support/script.js';
-import { type Given, Stage } from '../../properties/support/stage.js';
-import { forgettingOf, leadershipEventsOf, type RaftEvent } from './raftEvents.js';
+import { ServerHarness, type ServerSetup } from '../../properties/support/stage.js';
+import { detectLostEntries, leadershipEventsOf, type RaftEvent } from './raftEvents.js';
 
 /** A test server that records the events of its latest step. */
-class RecordingStage extends Stage {
+class RecordingStage extends ServerHarness {
   events: readonly RaftEvent[] = [];
 
   override step(event: ServerEvent): this {
@@ -25,7 +25,7 @@ class RecordingStage extends Stage {
   }
 }
 
-function start(setup: Given = {}): RecordingStage {
+function start(setup: ServerSetup = {}): RecordingStage {
   return new RecordingStage(setup);
 }
 
@@ -79,7 +79,7 @@ describe('loss of leadership', () => {
   it('for lack of a quorum is reported with that reason', () => {
     const s1 = start().asServing();
     s1.nowMs = 1_000;
-    s1.beats();
+    s1.firesHeartbeat();
     expect(s1.role).toBe('follower');
     expect(s1.events).toEqual([{ type: 'leadershipLost', term: 2, reason: 'noQuorum' }]);
   });
@@ -93,10 +93,10 @@ describe('a transfer', () => {
   it('is reported as aborted after an election timeout', () => {
     const s1 = transferring();
     s1.nowMs = 300;
-    s1.receives(appended({ term: 2, match: 2 })).beats();
+    s1.receives(appended({ term: 2, match: 2 })).firesHeartbeat();
     expect(s1.events).toEqual([]);
     s1.nowMs = 400;
-    s1.beats();
+    s1.firesHeartbeat();
     expect(s1.events).toEqual([{ type: 'transferAborted', to: 'S2' }]);
     expect(s1.role).toBe('leader');
   });
@@ -111,9 +111,9 @@ describe('a transfer', () => {
 describe('any other step', () => {
   it('produces no event', () => {
     const s1 = start().asServing();
-    s1.isAsked(10);
+    s1.receivesCommands(10);
     expect(s1.events).toEqual([]);
-    s1.beats();
+    s1.firesHeartbeat();
     expect(s1.events).toEqual([]);
     const s2 = start().receives(appendEntries({ term: 2, prevIndex: 1, prevTerm: 1 }));
     expect(s2.events).toEqual([]);
@@ -130,7 +130,7 @@ describe('a follower whose log ends before what it has acknowledged', () => {
       const before: ServerSnapshot = s1.snapshot;
       const event = { ...rejection, sentMs };
       s1.receives(event);
-      return forgettingOf(event, before, s1.snapshot);
+      return detectLostEntries(event, before, s1.snapshot);
     });
     expect(events).toEqual([
       undefined,

@@ -72,7 +72,7 @@ export type LossReason =
   | 'noQuorum';
 
 /** Returns an `entriesForgotten` event if a follower's rejection lowered its match index. */
-export function forgettingOf(
+export function detectLostEntries(
   event: ServerEvent,
   before: ServerSnapshot,
   after: ServerSnapshot,

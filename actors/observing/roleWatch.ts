@@ -8,9 +8,9 @@ import { type Role, roleOf, type ServerSnapshot } from '../../machines/server.js
 import { leadershipEventsOf, type RaftEvent } from './raftEvents.js';
 
 export interface RoleWatchOptions {
-  readonly tookOffice: () => void;
-  readonly leftOffice: () => void;
-  readonly tell: (event: RaftEvent) => void;
+  readonly onLeadershipGained: () => void;
+  readonly onLeadershipLost: () => void;
+  readonly emit: (event: RaftEvent) => void;
   /** Called when the role, leader or term has changed. */
   readonly changed: () => void;
 }
@@ -33,7 +33,7 @@ export class RoleWatch {
     this.#term = term;
   }
 
-  stepped(event: ServerEvent, before: ServerSnapshot, after: ServerSnapshot): void {
+  onStep(event: ServerEvent, before: ServerSnapshot, after: ServerSnapshot): void {
     if (
       before.value !== after.value ||
       before.context.leaderId !== after.context.leaderId ||
@@ -44,12 +44,7 @@ export class RoleWatch {
   }
 
   #handleChange(event: ServerEvent, before: ServerSnapshot, after: ServerSnapshot): void {
-    const {
-      tookOffice: onLeadershipGained,
-      leftOffice: onLeadershipLost,
-      tell: emit,
-      changed,
-    } = this.#options;
+    const { onLeadershipGained, onLeadershipLost, emit, changed } = this.#options;
     const role = roleOf(after);
     const { leaderId, currentTerm } = after.context;
     const events = leadershipEventsOf(event, before, after);

@@ -3,12 +3,12 @@ import { describe, expect, it } from 'vitest';
 import { proposal } from '../../machines/entry.js';
 import { Log } from '../../machines/log.js';
 import { appended, conflicted, entry } from '../../properties/support/script.js';
-import { Stage } from '../../properties/support/stage.js';
+import { ServerHarness } from '../../properties/support/stage.js';
 import { statusOf } from './status.js';
 
 /** Returns a leader with unreplicated commands of these lengths, proposed at `wallMs`. */
-function leaderOf(lengths: readonly number[], wallMs = 1_000): Stage {
-  const s1 = new Stage({ settings: { trailingEntriesMax: 0 } }).asServing();
+function leaderOf(lengths: readonly number[], wallMs = 1_000): ServerHarness {
+  const s1 = new ServerHarness({ settings: { trailingEntriesMax: 0 } }).asServing();
   const proposals = lengths.map((length) => proposal('command', new Uint8Array(length)));
   return s1.step({ type: 'ClientRequest', proposals, wallMs, atMs: s1.nowMs }).saves();
 }
@@ -31,7 +31,7 @@ describe('the status of a server', () => {
   });
 
   it('lists no followers unless the server leads', () => {
-    expect(statusOf(new Stage().context, 0, 0)).toMatchObject({ term: 1, followers: {} });
+    expect(statusOf(new ServerHarness().context, 0, 0)).toMatchObject({ term: 1, followers: {} });
   });
 
   it('names the target of a leadership transfer', () => {
@@ -78,7 +78,7 @@ describe('the status of a follower', () => {
     s1.receives(appended({ term: 2, match: 3 }));
     const lags = statusOf(s1.context, 0, 0).members.map(({ id, lagEntries }) => [id, lagEntries]);
     expect(Object.fromEntries(lags)).toEqual({ S1: 0, S2: 2, S3: 3 });
-    const [ownStatus] = statusOf(new Stage().context, 0, 0).members;
+    const [ownStatus] = statusOf(new ServerHarness().context, 0, 0).members;
     expect(ownStatus).not.toHaveProperty('lagEntries');
   });
 
@@ -110,7 +110,7 @@ describe('the status of a follower', () => {
   });
 
   it('shows a match index of 0 while it is being probed', () => {
-    const s1 = new Stage({ log: [1, 1, 1] }).asLeader();
+    const s1 = new ServerHarness({ log: [1, 1, 1] }).asLeader();
     const rejection = { term: 2, prevIndex: 3, conflictTerm: 0, conflictIndex: 1 };
     s1.receives(conflicted(rejection));
     expect(statusOf(s1.context, 0, 0).followers['S2']).toMatchObject({
@@ -127,7 +127,7 @@ describe('the status of a follower', () => {
   });
 
   it('shows lag in bytes and time if some missing entries are compacted', () => {
-    const s1 = new Stage({ settings: { trailingEntriesMax: 0 } }).asServing();
+    const s1 = new ServerHarness({ settings: { trailingEntriesMax: 0 } }).asServing();
     const propose = (count: number, wallMs: number) => {
       const proposals = Array.from({ length: count }, () =>
         proposal('command', new Uint8Array(10)),

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { ProposedEntry } from '../../machines/entry.js';
 import { stateMachineOf } from '../../properties/support/actorStage.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
-import type { Settle } from '../outcome.js';
+import type { SettleCallback } from '../outcome.js';
 import { LeaderReads } from './leaderReads.js';
 
 /** Returns a leader with a timer due at `due.ms`. The test settles its proposals. */
@@ -11,7 +11,7 @@ function startReads(dueMs?: number) {
   const clock = new ManualClock();
   const timer: { ms: number | undefined } = { ms: dueMs };
   const flags = { isLeader: true, mayPropose: true };
-  const proposed: { entry: ProposedEntry; settle: Settle }[] = [];
+  const proposed: { entry: ProposedEntry; settle: SettleCallback }[] = [];
   const errors: unknown[] = [];
   const reads = new LeaderReads({
     stateMachine: stateMachineOf({ dueMs: () => timer.ms }),

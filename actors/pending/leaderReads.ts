@@ -4,16 +4,16 @@
  */
 import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
-import { notDone, type Settle } from '../outcome.js';
+import { notDone, type SettleCallback } from '../outcome.js';
 import type { Cancel, Clock } from '../time/clock.js';
-import { type ReadDone, ReadQueue } from './readQueue.js';
+import { type ReadCallback, ReadQueue } from './readQueue.js';
 
 export interface LeaderReadsOptions {
   readonly stateMachine: BytesStateMachine;
   readonly clock: Clock;
   readonly isLeader: () => boolean;
   /** Returns whether the proposal was appended. */
-  readonly propose: (entry: ProposedEntry, settle: Settle) => boolean;
+  readonly propose: (entry: ProposedEntry, settle: SettleCallback) => boolean;
   /** Runs a timer's callback, and stops the server if it throws. */
   readonly runGuarded: (run: () => void) => void;
 }
@@ -77,8 +77,8 @@ export class LeaderReads {
     this.queue.rejectPending(reason);
   }
 
-  #tickThenServe(ready: readonly ReadDone[]): void {
-    const settleReads: Settle = ({ type }) => {
+  #tickThenServe(ready: readonly ReadCallback[]): void {
+    const settleReads: SettleCallback = ({ type }) => {
       for (const read of ready)
         read(type === 'done' ? undefined : 'the leader changed during the read');
     };

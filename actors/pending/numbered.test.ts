@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Numbered } from './numbered.js';
+import { SequenceMap } from './numbered.js';
 
 const step = fc.record({
   number: fc.oneof(fc.nat(12), fc.nat(900), fc.constant(2 ** 32), fc.constant(2 ** 50 + 70)),
@@ -11,7 +11,7 @@ it('behaves like a Map, however far apart the keys are', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
       const [sequenceMap, map] = [
-        new Numbered<{ at: number }>(),
+        new SequenceMap<{ at: number }>(),
         new Map<number, { at: number }>(),
       ];
       for (const [at, { number, isTaken }] of steps.entries()) {
@@ -34,7 +34,7 @@ it('behaves like a Map, however far apart the keys are', () => {
 });
 
 it('keeps a long-lived entry while many others pass through', () => {
-  const sequenceMap = new Numbered<{ number: number }>();
+  const sequenceMap = new SequenceMap<{ number: number }>();
   const longLived = { number: 0 };
   sequenceMap.set(0, longLived);
   for (let number = 1; number < 1e5; number++) {

@@ -7,13 +7,13 @@
  * generation, all later ones survive until a full collection. That can cost a quarter of a server's
  * CPU time.
  */
-import { PassingMap } from './passingMap.js';
+import { ChurnMap } from './passingMap.js';
 
 const slotsMin = 64;
 /** A ring larger than this is released when it becomes empty. */
 const slotsKeptMax = 4_096;
 
-export class Numbered<T extends object> {
+export class SequenceMap<T extends object> {
   /** The ring. Its length is a power of two, and a key's low bits select its slot. */
   #slots = emptySlots<T>(slotsMin);
   /** The ring holds keys from `#first` up to, but excluding, `#end`. */
@@ -24,7 +24,7 @@ export class Numbered<T extends object> {
   /**
    * Entries with keys below `#first`, moved out so that a long-lived one does not grow the ring.
    */
-  #stragglers = new PassingMap<number, T>();
+  #stragglers = new ChurnMap<number, T>();
 
   get size(): number {
     return this.#count + this.#stragglers.size;
@@ -72,7 +72,7 @@ export class Numbered<T extends object> {
     this.#slots = emptySlots(slotsMin);
     this.#first = this.#end;
     this.#count = 0;
-    this.#stragglers = new PassingMap();
+    this.#stragglers = new ChurnMap();
     return values;
   }
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { PassingMap } from './passingMap.js';
+import { ChurnMap } from './passingMap.js';
 
 it('behaves like a Map across its periodic copies', () => {
-  const [churnMap, map] = [new PassingMap<number, string>(), new Map<number, string>()];
+  const [churnMap, map] = [new ChurnMap<number, string>(), new Map<number, string>()];
   for (let key = 0; key < 5_000; key++) {
     for (const target of [churnMap, map]) {
       target.set(key, `${key}`);

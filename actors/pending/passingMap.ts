@@ -5,7 +5,7 @@
 
 const insertsPerCopyMin = 1_024;
 
-export class PassingMap<K, V> {
+export class ChurnMap<K, V> {
   #map: Map<K, V>;
   /** Insertions left until the next copy. */
   #insertsUntilCopy = insertsPerCopyMin;

@@ -23,7 +23,7 @@ function startProposals() {
     });
   };
   const apply = (index: number, term: number, value?: unknown) =>
-    proposals.applied(entry(index, term), { type: 'done', index, value });
+    proposals.onApplied(entry(index, term), { type: 'done', index, value });
   return { clock, proposals, ended: outcomesByName, outcomes, propose, apply };
 }
 
@@ -41,7 +41,7 @@ describe('a proposal', () => {
     const { proposals, outcomes, propose } = startProposals();
     const error = new Error('no');
     propose('a', 7, 2);
-    proposals.applied(entry(7, 2), { type: 'threw', index: 7, error });
+    proposals.onApplied(entry(7, 2), { type: 'threw', index: 7, error });
     expect(outcomes).toEqual([{ type: 'threw', index: 7, error }]);
   });
 
@@ -55,7 +55,7 @@ describe('a proposal', () => {
     for (const outcome of outcomes) {
       const { proposals, outcomes: reported, propose } = startProposals();
       propose('a', 7, 2);
-      proposals.applied(entry(7, 2), outcome);
+      proposals.onApplied(entry(7, 2), outcome);
       expect(reported).toEqual([outcome]);
     }
   });
@@ -66,7 +66,7 @@ describe('a proposal', () => {
     propose('same', 7, 5);
     propose('last', 8, 5);
     propose('next', 9, 5);
-    proposals.covered(8);
+    proposals.onSnapshotInstalled(8);
     expect(outcomesByName).toEqual({
       older: ['unknown'],
       same: ['unknown'],

@@ -4,14 +4,14 @@
  * is `unknown` (§8).
  */
 import type { Entry } from '../../machines/entry.js';
-import { type EntryOutcome, notDone, type Settle, unknown } from '../outcome.js';
+import { type EntryOutcome, notDone, type SettleCallback, unknown } from '../outcome.js';
 import type { Cancel, Clock } from '../time/clock.js';
-import { Numbered } from './numbered.js';
+import { SequenceMap } from './numbered.js';
 
 interface PendingProposal {
   readonly index: number;
   readonly term: number;
-  readonly settle: Settle;
+  readonly settle: SettleCallback;
   readonly deadlineMs: number;
   /**
    * A proposal from an earlier term at the same index. It was truncated locally, but another server
@@ -24,7 +24,7 @@ export class PendingProposals {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   /** The latest proposal at each index. All indexes are above `lastApplied`. */
-  readonly #byIndex = new Numbered<PendingProposal>();
+  readonly #byIndex = new SequenceMap<PendingProposal>();
   #cancelTimer: Cancel | undefined;
 
   constructor(clock: Clock, timeoutMs: number) {
@@ -32,7 +32,7 @@ export class PendingProposals {
     this.#timeoutMs = timeoutMs;
   }
 
-  add(index: number, term: number, settle: Settle): void {
+  add(index: number, term: number, settle: SettleCallback): void {
     const deadlineMs = this.#clock.monotonicMs() + this.#timeoutMs;
     const earlier = this.#byIndex.get(index);
     this.#byIndex.set(index, { index, term, settle, deadlineMs, earlier });
@@ -45,7 +45,7 @@ export class PendingProposals {
   }
 
   /** Settles the proposals at an applied entry's index. Only a matching term gets `outcome`. */
-  applied({ index, term }: Entry, outcome: EntryOutcome): void {
+  onApplied({ index, term }: Entry, outcome: EntryOutcome): void {
     let pending = this.#byIndex.take(index);
     for (; pending !== undefined; pending = pending.earlier) {
       const isProposedEntry = pending.term === term;
@@ -58,7 +58,7 @@ export class PendingProposals {
   /**
    * Settles the proposals up to `index` as `unknown`, because a snapshot replaced their entries.
    */
-  covered(index: number): void {
+  onSnapshotInstalled(index: number): void {
     const covered = this.#removeWhere((pending) => pending.index <= index);
     for (const { settle } of covered) settle(unknown('a snapshot took its place in the log'));
   }

@@ -4,20 +4,20 @@
  */
 
 /** Called with undefined when the local state may be read, or otherwise with the reason why not. */
-export type ReadDone = (rejection: string | undefined) => void;
+export type ReadCallback = (rejection: string | undefined) => void;
 
 interface ConfirmedBatch {
   readonly readIndex: number;
-  readonly reads: readonly ReadDone[];
+  readonly reads: readonly ReadCallback[];
 }
 
 export class ReadQueue {
-  #queued: ReadDone[] = [];
-  #inFlight: ReadDone[] | undefined;
+  #queued: ReadCallback[] = [];
+  #inFlight: ReadCallback[] | undefined;
   #confirmed: ConfirmedBatch[] = [];
   #lastBatchId = 0;
 
-  add(read: ReadDone): void {
+  add(read: ReadCallback): void {
     this.#queued.push(read);
   }
 
@@ -36,7 +36,7 @@ export class ReadQueue {
   }
 
   /** Removes and returns the confirmed reads whose read index is at most `lastApplied`. */
-  takeReady(lastApplied: number): readonly ReadDone[] {
+  takeReady(lastApplied: number): readonly ReadCallback[] {
     if (this.#confirmed.length === 0 || this.#confirmed[0]!.readIndex > lastApplied) return [];
     const ready = this.#confirmed.filter((batch) => batch.readIndex <= lastApplied);
     this.#confirmed = this.#confirmed.filter((batch) => batch.readIndex > lastApplied);

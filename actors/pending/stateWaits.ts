@@ -1,25 +1,25 @@
 /** Callbacks that wait for a log index to be reached. */
 
 import type { Cancel } from '../time/clock.js';
-import type { ReadDone } from './readQueue.js';
+import type { ReadCallback } from './readQueue.js';
 
 interface Waiter {
   readonly index: number;
-  readonly done: ReadDone;
+  readonly done: ReadCallback;
 }
 
-export class StateWaits {
+export class IndexWaiters {
   readonly #waiters = new Set<Waiter>();
 
   /** Calls `done` once `index` is reached. Returns a cancel function. */
-  add(index: number, done: ReadDone): Cancel {
+  add(index: number, done: ReadCallback): Cancel {
     const waiter = { index, done };
     this.#waiters.add(waiter);
     return () => this.#waiters.delete(waiter);
   }
 
   /** Completes the waits for indexes up to `lastApplied`. */
-  reached(lastApplied: number): void {
+  advanceTo(lastApplied: number): void {
     if (this.#waiters.size === 0) return;
     const reached = [...this.#waiters].filter(({ index }) => index <= lastApplied);
     for (const waiter of reached) if (this.#waiters.delete(waiter)) waiter.done(undefined);

@@ -1,7 +1,7 @@
 /** Tests that large results of forwarded commands are produced locally instead of being sent. */
 import { describe, expect, it } from 'vitest';
 import { requested, startRouter, timeoutMs } from '../../properties/support/routerStage.js';
-import { leftOutAt } from '../transport/forwardFormat.js';
+import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
 
 /** A result above the size that a leader sends to a forwarding server. */
@@ -23,7 +23,7 @@ describe('the large result of a forwarded command', () => {
     const { apply, answer, answers: responses, sequence } = startForwarding();
     apply({ index: 6, sequence }, new Uint8Array(1)); // another server chose the same tag
     apply({ index: 7, sequence }, largeResult);
-    answer(leftOutAt(7));
+    answer(omittedResultAt(7));
     expect(responses.length).toBe(1);
     expect(responses[0]).toHaveProperty('index', 7);
     expect((responses[0] as { bytes?: Uint8Array }).bytes).toBe(largeResult);
@@ -31,7 +31,7 @@ describe('the large result of a forwarded command', () => {
 
   it('waits until the entry is applied locally', () => {
     const { apply, answer, answers: responses, sequence } = startForwarding();
-    answer(leftOutAt(7));
+    answer(omittedResultAt(7));
     expect(responses).toEqual([]);
     apply({ index: 7, sequence }, largeResult);
     expect(responses.map(({ type }) => type)).toEqual(['done']);
@@ -40,7 +40,7 @@ describe('the large result of a forwarded command', () => {
   it('is unknown if a snapshot covered the entry, or the wait times out', () => {
     for (const isSkipped of [true, false]) {
       const { apply, answer, answers: responses, clock } = startForwarding();
-      answer(leftOutAt(7));
+      answer(omittedResultAt(7));
       if (isSkipped) apply({ index: 8, sequence: 0 }, largeResult);
       else clock.advance(timeoutMs);
       expect(responses.map(({ type }) => type)).toEqual(['unknown']);

@@ -10,9 +10,9 @@
 import type { Subscription } from 'rxjs';
 import type { Entry } from '../../machines/entry.js';
 import type { EntryOutcome } from '../outcome.js';
-import { Numbered } from '../pending/numbered.js';
+import { SequenceMap } from '../pending/numbered.js';
 import type { Applied, ServerActor } from '../serverActor.js';
-import { leftOutAt } from '../transport/forwardFormat.js';
+import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 import { type ApplyWaitOptions, whenAppliedLocally } from './queryAnswers.js';
 
@@ -20,7 +20,7 @@ import { type ApplyWaitOptions, whenAppliedLocally } from './queryAnswers.js';
 type ResultsByIndex = Map<number, Uint8Array>;
 
 export class ForwardedResults {
-  readonly #awaited = new Numbered<ResultsByIndex>();
+  readonly #awaited = new SequenceMap<ResultsByIndex>();
   readonly #actor: ServerActor;
   readonly #encodeValue: (value: unknown) => Uint8Array;
   /** The subscription to applied entries, held only while results are awaited. */
@@ -89,7 +89,7 @@ export function omitLargeResult(
 ): ForwardAnswer {
   const isTagged = isCommand(request) && request.sessionId === 0 && request.sequence !== 0;
   const isLarge = response.type === 'done' && response.bytes.length > bytesMax;
-  return isTagged && isLarge ? leftOutAt(response.index) : response;
+  return isTagged && isLarge ? omittedResultAt(response.index) : response;
 }
 
 function isCommand({ kind }: ForwardRequest): boolean {

@@ -4,12 +4,12 @@
  */
 
 import { errorMessageOf } from '../applying/applier.js';
-import type { ReadDone } from '../pending/readQueue.js';
+import type { ReadCallback } from '../pending/readQueue.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
-import { leftOutAt } from '../transport/forwardFormat.js';
+import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
-import { TurnSlices } from '../turnSlices.js';
+import { TimeSlicer } from '../turnSlices.js';
 
 export interface QueryEvaluatorOptions {
   readonly actor: ServerActor;
@@ -22,7 +22,7 @@ export interface QueryEvaluatorOptions {
 export const forwardedResultBytesMax = 64 * 1024;
 
 /** Backpressure: calls `run` when the client can accept a response. */
-export type WhenRoom = (run: () => void) => void;
+export type Backpressure = (run: () => void) => void;
 
 type Respond = (response: ForwardAnswer) => void;
 
@@ -30,19 +30,19 @@ type Respond = (response: ForwardAnswer) => void;
 export interface ConfirmedQuery {
   readonly payload: { readonly bytes: Uint8Array };
   readonly done: Respond;
-  readonly whenRoom: WhenRoom;
+  readonly whenRoom: Backpressure;
   /** Deadline for applying the read index locally, in monotonic ms. */
   readonly deadlineMs: number;
 }
 
 export class QueryEvaluator {
   readonly #options: QueryEvaluatorOptions;
-  readonly #slices: TurnSlices;
+  readonly #slices: TimeSlicer;
   #isStopped = false;
 
   constructor(options: QueryEvaluatorOptions) {
     this.#options = options;
-    this.#slices = new TurnSlices(options.clock);
+    this.#slices = new TimeSlicer(options.clock);
   }
 
   /** Fails the remaining queries as `notDone`. */
@@ -65,12 +65,12 @@ export class QueryEvaluator {
     const { bytes, answerBytesMax = Number.POSITIVE_INFINITY } = forwarded;
     this.#evaluate(bytes, backpressureOf(forwarded), (response) => {
       const isLarge = response.type === 'done' && response.bytes.length > answerBytesMax;
-      forwarded.answer(isLarge ? leftOutAt(response.index) : response);
+      forwarded.answer(isLarge ? omittedResultAt(response.index) : response);
     });
   }
 
   /** Evaluates a query when the time slice and backpressure allow, usually synchronously. */
-  #evaluate(query: Uint8Array, whenRoom: WhenRoom, respond: Respond): void {
+  #evaluate(query: Uint8Array, whenRoom: Backpressure, respond: Respond): void {
     this.#slices.run(() => {
       let bytes = 0;
       whenRoom(() => {
@@ -95,7 +95,7 @@ export class QueryEvaluator {
 }
 
 /** Returns a request's backpressure hook, or one that runs immediately if it has none. */
-export function backpressureOf(request: Forwarded): WhenRoom {
+export function backpressureOf(request: Forwarded): Backpressure {
   return request.whenRoom === undefined ? (run) => run() : (run) => request.whenRoom!(run);
 }
 
@@ -119,7 +119,11 @@ export interface ApplyWaitOptions {
 }
 
 /** Calls `done` once: when `index` is applied locally, or with the reason why it was not. */
-export function whenAppliedLocally(index: number, options: ApplyWaitOptions, done: ReadDone): void {
+export function whenAppliedLocally(
+  index: number,
+  options: ApplyWaitOptions,
+  done: ReadCallback,
+): void {
   const { actor, clock, deadlineMs } = options;
   if (actor.lastApplied >= index) return done(undefined);
   let cancelTimer: Cancel = () => {};

@@ -9,8 +9,8 @@ import { decodeChange, encodeReport } from '../membersFormat.js';
 import type { EntryOutcome } from '../outcome.js';
 import type { ServerActor } from '../serverActor.js';
 import type { Cancel, Clock } from '../time/clock.js';
-import { leftOutAt } from '../transport/forwardFormat.js';
-import { tooNewAmong } from '../transport/requestLevels.js';
+import { omittedResultAt } from '../transport/forwardFormat.js';
+import { checkFeatureLevels } from '../transport/requestLevels.js';
 import type {
   ForwardAnswer,
   Forwarded,
@@ -123,7 +123,7 @@ export class RequestHandler {
       requestedKind === 'command' && this.#options.actor.stateMachine.isNewer?.(bytes) === true;
     const kind = isNewer ? 'newerCommand' : requestedKind;
     const proposed = { kind, sessionId, sequence, firstUnacknowledged, bytes };
-    const rejection = tooNewAmong(this.#options.transport.featureLevels, kind);
+    const rejection = checkFeatureLevels(this.#options.transport.featureLevels, kind);
     if (rejection !== undefined) return respond(rejection);
     const position = this.#options.actor.propose(proposed, (outcome) => {
       respond(this.#toResponse(kind, outcome));
@@ -164,7 +164,7 @@ export class RequestHandler {
   #confirmRead(respond: Respond): void {
     const { actor } = this.#options;
     actor.read((rejection) => {
-      if (rejection === undefined) respond(leftOutAt(actor.lastApplied));
+      if (rejection === undefined) respond(omittedResultAt(actor.lastApplied));
       else respond({ type: 'notDone', reason: rejection });
     });
   }

@@ -9,12 +9,17 @@
  * produces the result from its own state.
  */
 import type { ServerId } from '../../machines/entry.js';
-import { Numbered } from '../pending/numbered.js';
+import { SequenceMap } from '../pending/numbered.js';
 import type { Cancel } from '../time/clock.js';
-import { tooNewAmong } from '../transport/requestLevels.js';
+import { checkFeatureLevels } from '../transport/requestLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
 import { ForwardedResults } from './forwardedResults.js';
-import { backpressureOf, QueryEvaluator, type WhenRoom, withResultLimit } from './queryAnswers.js';
+import {
+  type Backpressure,
+  backpressureOf,
+  QueryEvaluator,
+  withResultLimit,
+} from './queryAnswers.js';
 import { needsNoLeader, RequestHandler, type RequestHandlerOptions } from './requestHandler.js';
 
 export interface RouterOptions extends Omit<RequestHandlerOptions, 'queries'> {
@@ -29,20 +34,20 @@ interface RoutedRequest {
   readonly id: number;
   readonly payload: ForwardRequest;
   readonly done: (response: ForwardAnswer) => void;
-  readonly whenRoom: WhenRoom;
+  readonly whenRoom: Backpressure;
   readonly deadlineMs: number;
   /** The reason for the latest rejection. */
   lastRejection?: string;
 }
 
-const noBackpressure: WhenRoom = (run) => run();
+const noBackpressure: Backpressure = (run) => run();
 
 /** The route to one leader in one term. */
 interface Route {
   readonly leaderId: ServerId;
   readonly term: number;
   readonly stream: ForwardStream | undefined;
-  readonly inFlight: Numbered<RoutedRequest>;
+  readonly inFlight: SequenceMap<RoutedRequest>;
   /** Rejected requests. To preserve order, they are retried only once none are in flight. */
   readonly rejected: RoutedRequest[];
   /** Whether the route accepts no more requests. */
@@ -198,7 +203,7 @@ export class Router {
       leaderId,
       term,
       stream,
-      inFlight: new Numbered(),
+      inFlight: new SequenceMap(),
       rejected: [],
       isDraining: false,
       cancelClose: undefined,
@@ -210,7 +215,11 @@ export class Router {
     if (route.stream === undefined) return this.#localHandler.handle(request.payload, respond);
     const { payload } = request;
     const { featureLevels } = this.#options.transport;
-    const rejection = tooNewAmong(featureLevels, payload.kind, (id) => id === route.leaderId);
+    const rejection = checkFeatureLevels(
+      featureLevels,
+      payload.kind,
+      (id) => id === route.leaderId,
+    );
     if (rejection !== undefined) respond(rejection);
     else if (payload.kind === 'query') route.stream.request(withResultLimit(payload), respond);
     else route.stream.request(this.#results.tag(request.id, payload), respond);

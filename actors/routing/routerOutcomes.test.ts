@@ -3,8 +3,8 @@ import type { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import {
   done,
-  type Kind,
   lost,
+  type RequestKind,
   refused,
   requested,
   startRouter,
@@ -149,7 +149,7 @@ describe('at the leader', () => {
   /** Forwards a request to `a` for `term`, and returns the list that receives the responses. */
   function forward(
     forwarded$: Subject<Forwarded>,
-    kind: Kind,
+    kind: RequestKind,
     name: number,
     term?: number,
   ): ForwardAnswer[] {

@@ -1,15 +1,20 @@
 /** Tests that the decoder rejects corrupt and malformed snapshots. */
 import { describe, expect, it } from 'vitest';
-import { content, joined, read, written } from '../../properties/support/writtenSnapshot.js';
+import {
+  concatBytes,
+  decodeInChunks,
+  encodedSnapshot,
+  snapshotContent,
+} from '../../properties/support/writtenSnapshot.js';
 import { sessionLimits } from '../applying/sessions.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 import { encodeSnapshot, frameCrc, sectionCodes, snapshotFormat } from './snapshotFormat.js';
 
-const smallSnapshot = written(content(Uint8Array.of(1, 2, 3)));
+const smallSnapshot = encodedSnapshot(snapshotContent(Uint8Array.of(1, 2, 3)));
 
 function decodeError(bytes: Uint8Array): SnapshotDamaged {
   try {
-    read(bytes);
+    decodeInChunks(bytes);
   } catch (error) {
     if (error instanceof SnapshotDamaged) return error;
     throw error;
@@ -21,7 +26,7 @@ function decodeError(bytes: Uint8Array): SnapshotDamaged {
 function buildStream(
   ...frames: readonly (readonly [code: number, body: Uint8Array])[]
 ): Uint8Array {
-  const [prologue] = encodeSnapshot(content());
+  const [prologue] = encodeSnapshot(snapshotContent());
   // Splitting the prologue into a frame header and body yields its plain CRC.
   let crc = frameCrc(prologue!.subarray(0, 5), prologue!.subarray(5), 0);
   const parts = frames.map(([code, body]) => {
@@ -33,7 +38,7 @@ function buildStream(
     frame.set(body, 9);
     return frame;
   });
-  return joined([prologue!, ...parts]);
+  return concatBytes([prologue!, ...parts]);
 }
 
 /** Splits a snapshot into its frames. */
@@ -50,19 +55,21 @@ function framesOf(bytes: Uint8Array): (readonly [number, Uint8Array])[] {
 describe('a corrupt snapshot', () => {
   it('is detected when it is truncated at any byte', () => {
     for (let end = 0; end < smallSnapshot.length; end++)
-      expect(() => read(smallSnapshot.subarray(0, end)), `${end} bytes`).toThrow(SnapshotDamaged);
+      expect(() => decodeInChunks(smallSnapshot.subarray(0, end)), `${end} bytes`).toThrow(
+        SnapshotDamaged,
+      );
   });
 
   it('is detected when any bit is flipped', () => {
     for (let bit = 0; bit < smallSnapshot.length * 8; bit++) {
       const corrupted = smallSnapshot.slice();
       corrupted[bit >> 3]! ^= 1 << (bit & 7);
-      expect(() => read(corrupted), `bit ${bit}`).toThrow(SnapshotDamaged);
+      expect(() => decodeInChunks(corrupted), `bit ${bit}`).toThrow(SnapshotDamaged);
     }
   });
 
   it('is detected when it has trailing bytes', () => {
-    expect(decodeError(Buffer.concat([smallSnapshot, smallSnapshot])).what).toBe(
+    expect(decodeError(Buffer.concat([smallSnapshot, smallSnapshot])).problem).toBe(
       'more bytes follow the end',
     );
     expect(decodeError(Buffer.concat([smallSnapshot, Uint8Array.of(0)])).offset).toBe(
@@ -75,7 +82,7 @@ describe('a corrupt snapshot', () => {
     const state = new Uint8Array(3 * frameBytes).map((_, offset) =>
       Math.floor(offset / frameBytes),
     );
-    const chunks = [...encodeSnapshot(content(state))];
+    const chunks = [...encodeSnapshot(snapshotContent(state))];
     const [stateFrame1, stateFrame2, stateFrame3] = [chunks[4]!, chunks[5]!, chunks[6]!];
     const before = chunks.slice(0, 4);
     const after = chunks.slice(7);
@@ -86,13 +93,13 @@ describe('a corrupt snapshot', () => {
       [],
     ]) {
       const damage = decodeError(Buffer.concat([...before, ...middle, ...after]));
-      expect(damage.what).toContain('its CRC-32 is wrong');
+      expect(damage.problem).toContain('its CRC-32 is wrong');
     }
   });
 
   it('is detected when it is spliced from two snapshots', () => {
-    const other = written({
-      ...content(Uint8Array.of(9)),
+    const other = encodedSnapshot({
+      ...snapshotContent(Uint8Array.of(9)),
       base: { index: 8_000, term: 80, stampMs: 8 },
     });
     const [ours, theirs] = [[...framesOf(smallSnapshot)], [...framesOf(other)]];
@@ -103,7 +110,7 @@ describe('a corrupt snapshot', () => {
       smallSnapshot.subarray(0, beforeState),
       other.subarray(beforeState),
     ]);
-    expect(decodeError(mixed).what).toContain('its CRC-32 is wrong');
+    expect(decodeError(mixed).problem).toContain('its CRC-32 is wrong');
   });
 
   it('is reported with the offset and the problem', () => {
@@ -115,7 +122,7 @@ describe('a corrupt snapshot', () => {
     expect(damage.message).toBe(
       `the snapshot is damaged: byte ${damage.offset}: section 4: its CRC-32 is wrong`,
     );
-    expect(decodeError(smallSnapshot.subarray(0, -1)).what).toBe('its end is missing');
+    expect(decodeError(smallSnapshot.subarray(0, -1)).problem).toBe('its end is missing');
   });
 
   it('makes every later call throw the same error', () => {
@@ -201,7 +208,7 @@ describe('a malformed snapshot with valid checksums', () => {
       ],
     ],
   ] as [string, (readonly [number, Uint8Array])[]][])('is rejected: %s', (message, frames) => {
-    expect(decodeError(buildStream(...frames)).what).toContain(message);
+    expect(decodeError(buildStream(...frames)).problem).toContain(message);
   });
 
   it('is rejected on an oversized frame length, before the body arrives', () => {

@@ -1,7 +1,7 @@
 /** Streaming decoder for the format in `snapshotFormat.ts`. Verifies each frame before using it. */
 import { decodeConfiguration } from '../../machines/configuration.js';
 import { decodeSessions } from '../applying/sessionsFormat.js';
-import { ByteFeed, type WantingBytes } from '../wire/byteFeed.js';
+import { ByteFeed, type ByteParser } from '../wire/byteFeed.js';
 import { ByteReader, ByteWriter, loadU32 } from '../wire/bytes.js';
 import { crc32 } from '../wire/crc32.js';
 import { frameCrc, type SnapshotHead, sectionCodes, snapshotFormat } from './snapshotFormat.js';
@@ -23,12 +23,12 @@ export class SnapshotDamaged extends Error {
   /** Byte offset in the stream. */
   readonly offset: number;
   /** Description of the problem, without the offset. */
-  readonly what: string;
+  readonly problem: string;
   constructor(offset: number, problem: string) {
     super(`the snapshot is damaged: byte ${offset}: ${problem}`);
     this.name = 'SnapshotDamaged';
     this.offset = offset;
-    this.what = problem;
+    this.problem = problem;
   }
 }
 
@@ -75,7 +75,7 @@ export class SnapshotDecoder {
     return new SnapshotDamaged(offset, problem);
   }
 
-  *#parse(): WantingBytes<never> {
+  *#parse(): ByteParser<never> {
     this.#readPrologue(yield prologueBytes);
     for (let previousCode = 0; previousCode !== sectionCodes.end; ) {
       this.#frameOffset = this.#feed.offset;

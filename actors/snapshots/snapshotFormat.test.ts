@@ -1,7 +1,12 @@
 /** Round-trip and streaming tests of the snapshot format. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { content, head, read, written } from '../../properties/support/writtenSnapshot.js';
+import {
+  decodeInChunks,
+  encodedSnapshot,
+  head,
+  snapshotContent,
+} from '../../properties/support/writtenSnapshot.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 import { encodeSnapshot, snapshotFormat } from './snapshotFormat.js';
 
@@ -10,7 +15,10 @@ describe('a snapshot', () => {
     const chunks = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 6 });
     fc.assert(
       fc.property(chunks, fc.integer({ min: 1, max: 200 }), (state, chunkBytes) => {
-        const { heads, state: restored } = read(written(content(...state)), chunkBytes);
+        const { heads, state: restored } = decodeInChunks(
+          encodedSnapshot(snapshotContent(...state)),
+          chunkBytes,
+        );
         expect(heads).toEqual([head]);
         expect(Buffer.concat(state).equals(restored)).toBe(true);
       }),
@@ -20,7 +28,7 @@ describe('a snapshot', () => {
 
   it('can be decoded from a buffer that is reused for each chunk', () => {
     const state = new Uint8Array(70_000).map((_, index) => index % 251);
-    const bytes = written(content(state));
+    const bytes = encodedSnapshot(snapshotContent(state));
     const chunks: Uint8Array[] = [];
     const decoder = new SnapshotDecoder({
       head: (decodedHead) => expect(decodedHead).toEqual(head),
@@ -37,7 +45,10 @@ describe('a snapshot', () => {
 
   it('may have neither sessions nor a state', () => {
     const empty = { ...head, sessions: [], state: [] };
-    expect(read(written(empty))).toMatchObject({ heads: [{ ...head, sessions: [] }], chunks: [] });
+    expect(decodeInChunks(encodedSnapshot(empty))).toMatchObject({
+      heads: [{ ...head, sessions: [] }],
+      chunks: [],
+    });
   });
 
   it('delivers its head before its state', () => {
@@ -46,27 +57,29 @@ describe('a snapshot', () => {
       head: () => calls.push('head'),
       state: () => calls.push('state'),
     });
-    decoder.push(written(content(new Uint8Array(100_000))));
+    decoder.push(encodedSnapshot(snapshotContent(new Uint8Array(100_000))));
     expect(calls).toEqual(['head', 'state', 'state']);
   });
 
   it('encodes identically however the state machine chunks its state', () => {
     const state = Uint8Array.from({ length: 1_000 }, (_, index) => index);
     const cut = [state.subarray(0, 1), state.subarray(1, 1), state.subarray(1)];
-    expect(written(content(...cut))).toEqual(written(content(state)));
+    expect(encodedSnapshot(snapshotContent(...cut))).toEqual(
+      encodedSnapshot(snapshotContent(state)),
+    );
   });
 
   it('is encoded in frames of at most 64 KiB plus the header', () => {
     const state = new Uint8Array(1_000_000).map((_, index) => index % 251);
-    const frames = [...encodeSnapshot(content(state))];
+    const frames = [...encodeSnapshot(snapshotContent(state))];
     const bound = snapshotFormat.bodyBytesMax + snapshotFormat.frameHeaderBytes;
     expect(Math.max(...frames.map(({ length }) => length))).toBe(bound);
-    expect(read(Buffer.concat(frames)).state.equals(state)).toBe(true);
+    expect(decodeInChunks(Buffer.concat(frames)).state.equals(state)).toBe(true);
   });
 
   it('coalesces small chunks', () => {
     const chunks = Array.from({ length: 10_000 }, () => Uint8Array.of(1, 2, 3));
-    expect([...encodeSnapshot(content(...chunks))].length).toBeLessThan(8);
+    expect([...encodeSnapshot(snapshotContent(...chunks))].length).toBeLessThan(8);
   });
 
   it('pulls the state lazily, and closes its iterator when encoding is abandoned', () => {
@@ -90,9 +103,9 @@ describe('a snapshot', () => {
   });
 
   it('is encoded into separate buffers, which can be queued for writing', () => {
-    const frames = encodeSnapshot(content(new Uint8Array(200_000).fill(1)));
+    const frames = encodeSnapshot(snapshotContent(new Uint8Array(200_000).fill(1)));
     const collected = [...frames];
-    expect(read(Buffer.concat(collected)).state.length).toBe(200_000);
+    expect(decodeInChunks(Buffer.concat(collected)).state.length).toBe(200_000);
     expect(new Set(collected.map(({ buffer }) => buffer)).size).toBe(collected.length);
   });
 });

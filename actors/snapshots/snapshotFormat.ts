@@ -28,7 +28,7 @@
  */
 import { type Configuration, encodeConfiguration } from '../../machines/configuration.js';
 import type { LogBase } from '../../machines/log.js';
-import type { Session } from '../applying/sessions.js';
+import type { SessionSnapshot } from '../applying/sessions.js';
 import { encodeSessions } from '../applying/sessionsFormat.js';
 import { ByteWriter, storeU32 } from '../wire/bytes.js';
 import { crc32 } from '../wire/crc32.js';
@@ -39,7 +39,7 @@ export interface SnapshotHead {
   readonly base: LogBase;
   /** The latest configuration at or before `base`. */
   readonly configuration: Configuration;
-  readonly sessions: readonly Session[];
+  readonly sessions: readonly SessionSnapshot[];
 }
 
 export interface SnapshotContent extends SnapshotHead {

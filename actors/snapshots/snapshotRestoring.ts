@@ -4,7 +4,7 @@
  */
 import type { LogBase } from '../../machines/log.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
-import type { Restoring } from '../applying/stateMachine.js';
+import type { IncrementalRestore } from '../applying/stateMachine.js';
 import type { LogStore, SnapshotReader } from '../store/logStore.js';
 import { turnLimits } from '../turnLimits.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
@@ -81,7 +81,7 @@ function readAll(options: RestoreOptions, reader: SnapshotReader, done: RestoreC
 }
 
 /** Restores incrementally if the state machine supports it; otherwise buffers all chunks. */
-function beginRestore(stateMachine: RestoreOptions['stateMachine']): Restoring {
+function beginRestore(stateMachine: RestoreOptions['stateMachine']): IncrementalRestore {
   const incremental = stateMachine.beginRestore?.();
   if (incremental !== undefined) return incremental;
   const chunks: Uint8Array[] = [];

@@ -92,7 +92,7 @@ describe('taking a snapshot', () => {
   it('discards the partial snapshot if a later write fails', () => {
     const { clock, store, taker, taken, failures, contentOf, bytesOf } = startTaking();
     taker.take(contentOf(7, 9));
-    while (store.pieces < 4) clock.turn();
+    while (store.chunkCount < 4) clock.turn();
     store.failing.add('write');
     clock.settle();
     expect(failures).toEqual(['write failed']);
@@ -118,10 +118,12 @@ describe('taking a snapshot', () => {
       const { clock, store, taker, taken, failures, contentOf } = startTaking();
       taker.take(contentOf(7, 3));
       for (let turn = 0; turn < turns; turn++) clock.turn();
-      const before = [taken.length, store.pieces, 0, 0];
+      const before = [taken.length, store.chunkCount, 0, 0];
       taker.stop();
       clock.settle();
-      expect([taken.length, store.pieces, failures.length, store.openSnapshots]).toEqual(before);
+      expect([taken.length, store.chunkCount, failures.length, store.openSnapshots]).toEqual(
+        before,
+      );
       expect(clock.timers).toBe(0);
     }
   });

@@ -158,7 +158,7 @@ describe('a starting server', () => {
     const { clock, state, applier, snapshots, put } = startSnapshots();
     put(baseAt(7), [4, 5]);
     const results: unknown[][] = [];
-    snapshots.restoreFirst(baseAt(7), (...result) => results.push(result));
+    snapshots.restoreAtStartup(baseAt(7), (...result) => results.push(result));
     clock.settle();
     const configuration = { ...noConfiguration, index: 1 };
     expect(results).toEqual([[undefined, { base: baseAt(7), configuration }]]);
@@ -169,7 +169,7 @@ describe('a starting server', () => {
     const { clock, store, state, snapshots } = startSnapshots();
     store.putSnapshot(baseAt(7), [Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)], () => clock.settle());
     const errors: unknown[] = [];
-    snapshots.restoreFirst(baseAt(7), (error) => errors.push(error));
+    snapshots.restoreAtStartup(baseAt(7), (error) => errors.push(error));
     clock.settle();
     expect(errors).toMatchObject([{ code: 'RAFT_STORE_DAMAGED' }]);
     const [{ message }] = errors as [Error];
@@ -182,7 +182,7 @@ describe('a starting server', () => {
     const { clock, store, state, snapshots, put } = startSnapshots();
     put(baseAt(7), [4, 5]);
     const results: (Error | undefined)[] = [];
-    snapshots.restoreFirst(baseAt(7), (error) => results.push(error));
+    snapshots.restoreAtStartup(baseAt(7), (error) => results.push(error));
     snapshots.stop();
     clock.settle();
     expect(results).toEqual([expect.any(Error)]);
@@ -244,7 +244,7 @@ describe('a follower that has received a snapshot', () => {
     apply(command(1));
     put(baseAt(7), [4, 5]);
     snapshots.restore(baseAt(7));
-    snapshots.takeWhenDue();
+    snapshots.takeIfDue();
     apply(command(1));
     clock.settle();
     expect([taken(), store.openSnapshots]).toEqual([[], 0]);

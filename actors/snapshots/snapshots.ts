@@ -59,7 +59,7 @@ export interface SnapshotsOptions {
   readonly turnLimits?: Partial<TurnLimits> | undefined;
   readonly send: (to: ServerId, message: Message) => void;
   readonly post: (event: ServerEvent) => void;
-  readonly tell: (event: RaftEvent) => void;
+  readonly emit: (event: RaftEvent) => void;
   /** Called when a received snapshot replaces the entries up to `index`. */
   readonly covered: (index: number) => void;
   /** Called when a restore has finished, so that entries can be applied again. */
@@ -87,7 +87,7 @@ export class Snapshots {
   #isStopped = false;
 
   constructor(options: SnapshotsOptions) {
-    const { store, clock, settings, send, tell: emit } = options;
+    const { store, clock, settings, send, emit } = options;
     this.#options = options;
     const reportFailure = (during: 'taking' | 'sending') => (error: Error) =>
       emit({ type: 'snapshotFailed', during, error });
@@ -124,14 +124,14 @@ export class Snapshots {
   /** Freezes the state and starts writing it. Must not be called while `isBusy`. */
   take(): void {
     const { applier } = this.#options;
-    this.#appliedAtStart = applier.since;
+    this.#appliedAtStart = applier.appliedSinceSnapshot;
     this.#taker.take(applier.freeze());
   }
 
   /** Takes a snapshot if enough entries or bytes have been applied since the last one. */
-  takeWhenDue(): void {
+  takeIfDue(): void {
     const { applier, settings, clock } = this.#options;
-    const { entries, bytes } = applier.since;
+    const { entries, bytes } = applier.appliedSinceSnapshot;
     const isDue =
       entries >= settings.snapshotAfterEntries ||
       bytes >= Math.max(settings.snapshotAfterBytes, this.#snapshotBytes);
@@ -139,9 +139,9 @@ export class Snapshots {
   }
 
   #onTaken(snapshot: Snapshot, bytes: number): void {
-    const { clock, post, tell: emit, applier } = this.#options;
+    const { clock, post, emit, applier } = this.#options;
     this.#snapshotBytes = bytes;
-    applier.covered(this.#appliedAtStart);
+    applier.onSnapshotStored(this.#appliedAtStart);
     post({ type: 'snapshotTaken', snapshot, atMs: clock.monotonicMs() });
     emit({ type: 'snapshotTaken', index: snapshot.base.index, bytes });
   }
@@ -154,22 +154,22 @@ export class Snapshots {
   }
 
   /** Ends the transfer to a follower if its response has moved it past that snapshot. */
-  noticeInstall(from: ServerId, before: ServerSnapshot, after: ServerSnapshot): void {
+  checkTransferDone(from: ServerId, before: ServerSnapshot, after: ServerSnapshot): void {
     const installing = before.context.leadership?.progress[from]?.installing;
     const { leadership } = after.context;
     if (installing === undefined || leadership === undefined) return;
     if (leadership.progress[from]?.installing?.base.index === installing.base.index) return;
     this.#sender.end(from);
-    this.#options.tell({ type: 'snapshotSent', to: from, index: installing.base.index });
+    this.#options.emit({ type: 'snapshotSent', to: from, index: installing.base.index });
   }
 
   /** Ends all outgoing transfers when this server loses leadership. */
-  leaveOffice(): void {
+  onLeadershipLost(): void {
     this.#sender.stop();
   }
 
   /** Abandons the incoming transfer when this server becomes leader. */
-  takeOffice(): void {
+  onLeadershipGained(): void {
     this.#receiver.stop();
   }
 
@@ -180,7 +180,7 @@ export class Snapshots {
     this.#receiver.store(effect);
   }
 
-  #createReceiver({ store, clock, post, tell: emit }: SnapshotsOptions): SnapshotReceiver {
+  #createReceiver({ store, clock, post, emit }: SnapshotsOptions): SnapshotReceiver {
     const now = () => clock.monotonicMs();
     return new SnapshotReceiver({
       store,
@@ -196,12 +196,15 @@ export class Snapshots {
   // ---- restoring
 
   /** Restores the initial state at startup. */
-  restoreFirst(base: LogBase, done: (error: Error | undefined, snapshot?: Snapshot) => void): void {
+  restoreAtStartup(
+    base: LogBase,
+    done: (error: Error | undefined, snapshot?: Snapshot) => void,
+  ): void {
     this.#load(base, (error, restored) => {
       if (error !== undefined) return done(error);
       const { head, bytes } = restored!;
       this.#snapshotBytes = bytes;
-      this.#options.applier.become(head);
+      this.#options.applier.adoptSnapshot(head);
       done(undefined, { base: head.base, configuration: head.configuration });
     });
   }
@@ -215,7 +218,7 @@ export class Snapshots {
   }
 
   #restoreNewest(base: LogBase): void {
-    const { failed, applier, tell: emit } = this.#options;
+    const { failed, applier, emit } = this.#options;
     this.#load(base, (error, restored) => {
       if (this.#isStopped) return;
       const newest = this.#restoreTarget!;
@@ -225,7 +228,7 @@ export class Snapshots {
       if (restored !== undefined) {
         this.#snapshotBytes = restored.bytes;
         this.#appliedAtStart = { entries: 0, bytes: 0 };
-        applier.become(restored.head);
+        applier.adoptSnapshot(restored.head);
       }
       if (isSuperseded) return this.#restoreNewest(newest);
       this.#restoreTarget = undefined;

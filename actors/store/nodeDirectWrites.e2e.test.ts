@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, afterEach, expect, it } from 'vitest';
-import { ask } from '../../testing/contracts/ask.js';
+import { resultOf } from '../../testing/contracts/ask.js';
 import { DirectWrites, openDirectWrites } from './nodeDirectWrites.js';
 import { NodeDiskFile } from './nodeDiskFile.js';
 
@@ -30,8 +30,9 @@ async function createFile(content: Buffer, isBlank: boolean) {
     new DirectWrites(fs.openSync(path, 'r+'), content.length, isBlank);
   const file = new NodeDiskFile(folder, 'log', fs.openSync(path, 'r+'), direct);
   return {
-    write: (offset: number, bytes: Uint8Array) => ask((done) => file.write(offset, bytes, done)),
-    close: () => ask((done) => file.close(done)),
+    write: (offset: number, bytes: Uint8Array) =>
+      resultOf((done) => file.write(offset, bytes, done)),
+    close: () => resultOf((done) => file.close(done)),
   };
 }
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { ask } from '../../testing/contracts/ask.js';
+import { resultOf } from '../../testing/contracts/ask.js';
 import { diskContract } from '../../testing/contracts/diskContract.js';
 import { logStoreContract } from '../../testing/contracts/logStoreContract.js';
 import type { LogStoreUnderTest } from '../../testing/contracts/logStoreUnderTest.js';
@@ -20,7 +20,7 @@ const runner = { describe, it };
 
 async function prepareDisk(path: string): Promise<{ disk: Disk; release: Release }> {
   const disk = nodeDisk(path);
-  return { disk, release: await ask<Release>((done) => disk.prepare(done)) };
+  return { disk, release: await resultOf<Release>((done) => disk.prepare(done)) };
 }
 
 describe('nodeDisk', () => {
@@ -40,8 +40,8 @@ describe('nodeDisk', () => {
     const { disk } = await prepareDisk(path);
     const allocatedKiB: number[] = [];
     const hasTime = (bytes: number) => allocatedKiB.push(bytes / 1024) !== 3;
-    const file = await ask<DiskFile>((done) => disk.create('a', 2_000_000, done, hasTime));
-    await ask((done) => file.close(done));
+    const file = await resultOf<DiskFile>((done) => disk.create('a', 2_000_000, done, hasTime));
+    await resultOf((done) => file.close(done));
     expect(allocatedKiB).toEqual([0, 256, 512, 1_536, 1_792]);
     expect(statSync(join(path, 'a')).size).toBe(2_000_000);
   });
@@ -49,21 +49,21 @@ describe('nodeDisk', () => {
   it('allocates blocks for the whole of a new file', async () => {
     const path = newFolder();
     const { disk } = await prepareDisk(path);
-    const file = await ask<DiskFile>((done) => disk.create('log', 3_000_000, done));
+    const file = await resultOf<DiskFile>((done) => disk.create('log', 3_000_000, done));
     const { size, blocks } = statSync(join(path, 'log'));
     expect(size).toBe(3_000_000);
     expect(blocks * 512).toBeGreaterThanOrEqual(size);
-    await ask((done) => file.close(done));
+    await resultOf((done) => file.close(done));
   });
 
   it('creates folders and files that only their owner can read', async () => {
     const path = newFolder();
     const { disk } = await prepareDisk(path);
-    const file = await ask<DiskFile>((done) => disk.create('log', 4_096, done));
-    await ask((done) => file.close(done));
-    await ask((done) => disk.replace('identity', new Uint8Array(1), done));
-    const growingFile = await ask<GrowingFile>((done) => disk.grow('snapshot.new', done));
-    await ask((done) => growingFile.commit('snapshot', done));
+    const file = await resultOf<DiskFile>((done) => disk.create('log', 4_096, done));
+    await resultOf((done) => file.close(done));
+    await resultOf((done) => disk.replace('identity', new Uint8Array(1), done));
+    const growingFile = await resultOf<GrowingFile>((done) => disk.grow('snapshot.new', done));
+    await resultOf((done) => growingFile.commit('snapshot', done));
     const modes = ['.', 'log', 'identity', 'snapshot'].map(
       (name) => statSync(join(path, name)).mode,
     );
@@ -75,11 +75,13 @@ describe('nodeDisk', () => {
     await prepareDisk(path);
     writeFileSync(join(path, 'file'), '');
     const diskUnderFile = nodeDisk(join(path, 'file', 'folder'));
-    await expect(ask<Release>((done) => diskUnderFile.prepare(done))).rejects.toThrow(
+    await expect(resultOf<Release>((done) => diskUnderFile.prepare(done))).rejects.toThrow(
       `cannot make the folder in ${path}/file/folder: part of the path is not a folder; ` +
         'choose another folder with --data',
     );
-    await expect(ask<Uint8Array>((done) => nodeDisk(path).read('absent', done))).rejects.toThrow(
+    await expect(
+      resultOf<Uint8Array>((done) => nodeDisk(path).read('absent', done)),
+    ).rejects.toThrow(
       `cannot read absent in ${path}: there is no such file or folder; check the folder given`,
     );
   });
@@ -87,15 +89,15 @@ describe('nodeDisk', () => {
   it.runIf(process.platform === 'linux')(
     'reports a full disk as an error with its code',
     async () => {
-      const file = await ask<DiskFile>((done) => nodeDisk('/dev').open('full', done));
-      const writing = ask((done) => file.write(0, new Uint8Array(10), done));
+      const file = await resultOf<DiskFile>((done) => nodeDisk('/dev').open('full', done));
+      const writing = resultOf((done) => file.write(0, new Uint8Array(10), done));
       await expect(writing).rejects.toMatchObject({
         code: 'ENOSPC',
         message: expect.stringMatching(
           /^cannot write full in \/dev: no space is left; make room on that disk and start/,
         ),
       });
-      await ask((done) => file.close(done));
+      await resultOf((done) => file.close(done));
     },
   );
 });

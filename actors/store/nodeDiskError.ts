@@ -1,5 +1,5 @@
 /** Turns file system errors into messages that name operation, folder, reason and remedy. */
-import { replacement } from './remedy.js';
+import { replaceServerRemedy } from './remedy.js';
 
 const chooseFolderRemedy = 'choose another folder with --data';
 const freeSpaceRemedy = 'make room on that disk and start the server again';
@@ -17,7 +17,7 @@ const explanations: Readonly<Record<string, readonly [reason: string, remedy: st
   EFBIG: ['the file would become too large', 'allow larger files (ulimit -f)'],
   EMFILE: ['too many files are open', 'raise the limit (ulimit -n)'],
   ENFILE: ['too many files are open', 'raise the system-wide limit'],
-  EIO: ['the disk failed', `replace the disk, and then ${replacement}`],
+  EIO: ['the disk failed', `replace the disk, and then ${replaceServerRemedy}`],
 };
 
 /** An error with the system's error code. */

@@ -1,10 +1,10 @@
 /** Remedies that error messages suggest when a server cannot use its data folder. */
 
 /** Remedy that works as long as the other servers form a majority. */
-export const replacement =
+export const replaceServerRemedy =
   'replace this server by a new one ("raftchart member replace", in programs changeMembers)';
 
 /** Remedy for a damaged data folder or snapshot. */
 export const folderRemedy =
   'Keep a copy of the folder, then restore it from a backup taken after this server sent ' +
-  `its last message. Without one, ${replacement}: the others have its data`;
+  `its last message. Without one, ${replaceServerRemedy}: the others have its data`;

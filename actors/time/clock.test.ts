@@ -1,6 +1,6 @@
 /** Tests of the system clock. They wait only for its callbacks. */
 import { describe, expect, it } from 'vitest';
-import { deferOf, systemClock } from './clock.js';
+import { createDefer, systemClock } from './clock.js';
 
 const clock = systemClock();
 const sleep = (ms: number) => new Promise<void>((resolve) => void clock.schedule(ms, resolve));
@@ -64,7 +64,7 @@ describe('a platform without setImmediate', () => {
         channels.push(this);
       }
     }
-    const defer = deferOf({ MessageChannel: Channel } as never);
+    const defer = createDefer({ MessageChannel: Channel } as never);
     await new Promise<void>((resolve) => {
       defer(() => {
         called.push(1);

@@ -20,14 +20,14 @@ export interface Clock {
   crowd?(): number;
 }
 
-interface Platform extends Deferring {
+interface Platform extends DeferGlobals {
   setTimeout(run: () => void, ms: number): unknown;
   clearTimeout(timer: unknown): void;
   readonly performance: { now(): number };
 }
 
 /** The globals used to defer a callback: `setImmediate` in Node, `MessageChannel` in browsers. */
-export interface Deferring {
+export interface DeferGlobals {
   setImmediate?(run: () => void): unknown;
   readonly MessageChannel: new () => {
     readonly port1: {
@@ -41,7 +41,7 @@ export interface Deferring {
 /** Returns the real clock of Node or of the browser. */
 export function systemClock(): Clock {
   const platform = globalThis as unknown as Platform;
-  const defer = deferOf(platform);
+  const defer = createDefer(platform);
   return {
     monotonicMs: () => platform.performance.now(),
     wallMs: () => Date.now(),
@@ -55,7 +55,7 @@ export function systemClock(): Clock {
 }
 
 /** Returns a FIFO `defer` function. Avoids `setTimeout`, which browsers delay by at least 4 ms. */
-export function deferOf(platform: Deferring): Clock['defer'] {
+export function createDefer(platform: DeferGlobals): Clock['defer'] {
   if (platform.setImmediate !== undefined) return (run) => void platform.setImmediate!(run);
   const { port1, port2 } = new platform.MessageChannel();
   const queue: (() => void)[] = [];

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { type EntryKind, proposal } from '../../machines/entry.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { appendEntries } from '../../properties/support/script.js';
-import { HeardTime } from './heardTime.js';
+import { ClusterTime } from './heardTime.js';
 import { steadyClock } from './steadyClock.js';
 
 const dayMs = 24 * 60 * 60 * 1000;
@@ -15,7 +15,7 @@ function start(aheadMs: number, lastStampMs = 0) {
   machine.wallAheadMs = trueTimeMs + aheadMs;
   const clock = steadyClock(machine, 3_600_000, () => expect.unreachable());
   const skews: number[] = [];
-  const time = new HeardTime(
+  const time = new ClusterTime(
     clock,
     () => lastStampMs,
     (ms) => skews.push(ms),
@@ -23,7 +23,7 @@ function start(aheadMs: number, lastStampMs = 0) {
   const receiveEntry = (stampMs: number, kind: EntryKind = 'command', commit = 4) => {
     const entry = { ...proposal(kind), index: 5, term: 1, stampMs };
     const message = appendEntries({ term: 1, prevIndex: 4, prevTerm: 1, commit });
-    time.heardLeader({ ...message, entries: [entry] });
+    time.onAppendEntries({ ...message, entries: [entry] });
   };
   return { machine, clock, time, skews, receiveEntry };
 }
@@ -51,31 +51,31 @@ describe('a server whose clock is wrong from the start', () => {
 
   it('adopts the median of three clocks before any entry arrives', () => {
     const { clock, time, skews } = start(dayMs);
-    time.heardServer('s2', trueTimeMs);
+    time.onPeerTime('s2', trueTimeMs);
     expect(clock.wallMs()).toBe(trueTimeMs);
-    time.heardServer('s3', trueTimeMs + 10);
+    time.onPeerTime('s3', trueTimeMs + 10);
     expect(clock.wallMs()).toBeLessThan(trueTimeMs + 1_000);
     expect(skews).toEqual([dayMs]);
   });
 
   it('tolerates a few seconds of handshake delay', () => {
     const { clock, time, skews } = start(0);
-    time.heardServer('s2', trueTimeMs - 4_000);
-    time.heardServer('s3', trueTimeMs - 4_000);
+    time.onPeerTime('s2', trueTimeMs - 4_000);
+    time.onPeerTime('s3', trueTimeMs - 4_000);
     expect([clock.wallMs(), skews]).toEqual([trueTimeMs, []]);
   });
 
   it('ignores a clock that is behind the log', () => {
     const { clock, time } = start(0, trueTimeMs - 1_000);
-    time.heardServer('s2', trueTimeMs - dayMs);
+    time.onPeerTime('s2', trueTimeMs - dayMs);
     expect(clock.wallMs()).toBe(trueTimeMs);
   });
 
   it('ignores other clocks once it has been leader', () => {
     const { clock, time } = start(dayMs);
-    time.leads();
-    time.heardServer('s2', trueTimeMs);
-    time.heardServer('s3', trueTimeMs);
+    time.onLeadershipGained();
+    time.onPeerTime('s2', trueTimeMs);
+    time.onPeerTime('s3', trueTimeMs);
     expect(clock.wallMs()).toBe(trueTimeMs + dayMs);
   });
 });

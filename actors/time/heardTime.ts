@@ -18,7 +18,7 @@ const entryDelayMsMax = 60_000;
 /** Maximum assumed delay of the time in a handshake, in ms. */
 const handshakeDelayMsMax = 5_000;
 
-export class HeardTime {
+export class ClusterTime {
   readonly #clock: SteadyClock;
   readonly #lastStampMs: () => number;
   readonly #onSkew: (aheadMs: number) => void;
@@ -38,7 +38,7 @@ export class HeardTime {
   }
 
   /** Adopts the timestamp of a freshly stamped entry from the leader. */
-  heardLeader(message: AppendEntriesRequest): void {
+  onAppendEntries(message: AppendEntriesRequest): void {
     const entry = message.entries.at(-1);
     if (entry === undefined || !isFreshlyStamped(entry, message)) return;
     this.#followsLogTime = true;
@@ -47,12 +47,12 @@ export class HeardTime {
   }
 
   /** Called when this server becomes leader. From then on, peers' clocks are ignored. */
-  leads(): void {
+  onLeadershipGained(): void {
     this.#followsLogTime = true;
   }
 
   /** Records the wall time that a peer sent in its handshake. */
-  heardServer(id: ServerId, wallMs: number): void {
+  onPeerTime(id: ServerId, wallMs: number): void {
     const clock = this.#clock;
     const nowMs = clock.monotonicMs();
     this.#peerOffsetsMs.set(id, wallMs - nowMs);

@@ -28,7 +28,7 @@ const loadSampleCount = 3;
 /** A value is reported again once it differs from the last report by this factor. */
 const changeFactorMin = 1.25;
 
-export class PaceMeter {
+export class DelayMeter {
   readonly #onChange: (delays: MeasuredDelays) => void;
   readonly #sampleCpuLoad: () => number;
   readonly #loadSamples: number[] = [];
@@ -48,13 +48,13 @@ export class PaceMeter {
   }
 
   /** Records that a write took `ms` to become durable. */
-  synced(ms: number): void {
+  recordSync(ms: number): void {
     this.#syncMs = Math.max(ms, this.#syncMs * (1 - decayRate));
     if (this.#syncMs >= negligibleMs || this.#lastReported.syncMs > 0) this.#reportIfChanged();
   }
 
   /** Records that a timer fired `lateMs` late, and samples the CPU load. */
-  woke(lateMs: number): void {
+  recordTimerDelay(lateMs: number): void {
     const decayedMs = this.#pauseMs * (1 - decayRate);
     this.#pauseMs = Math.max(Math.min(pauseMsMax, lateMs), decayedMs);
     if (this.#loadSamples.push(this.#sampleCpuLoad()) > loadSampleCount) this.#loadSamples.shift();

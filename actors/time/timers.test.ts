@@ -150,16 +150,16 @@ describe('a timer that wakes late', () => {
 
   it('reports an overdue heartbeat when polled, once per heartbeat period', () => {
     const { clock, timers, set, fired, overdue } = startTimers();
-    timers.look(0);
+    timers.checkOverdue(0);
     set('heartbeat', 50);
     for (let ms = 10; ms <= 200; ms += 10) {
       clock.stall(10);
-      timers.look(ms);
+      timers.checkOverdue(ms);
     }
     expect(fired).toEqual([]);
     expect(overdue).toEqual([80, 140, 200]);
     timers.clear('heartbeat');
-    timers.look(10_000);
+    timers.checkOverdue(10_000);
     expect(overdue).toHaveLength(3);
   });
 

@@ -72,7 +72,7 @@ export class Timers {
    * Calls `overdue` and returns true if a heartbeat is overdue, at most once per heartbeat period.
    * Call this before long work: the event loop runs timers only after all pending I/O.
    */
-  look(nowMs: number): boolean {
+  checkOverdue(nowMs: number): boolean {
     const { deadlineMs, periodMs } = this.#timers.heartbeat;
     if (nowMs <= Math.max(deadlineMs + periodMs / 2, this.#lastOverdueMs + periodMs)) return false;
     this.#lastOverdueMs = nowMs;
@@ -103,7 +103,7 @@ export class Timers {
     const isVeryLate = lateMs > timer.periodMs / 2;
     if (lateMs <= 0 || (name === 'heartbeat' && !isVeryLate)) return this.#fireIfDue(name, timer);
     if (isVeryLate && lateMs >= stallMsMin) this.#listener.late(lateMs);
-    this.look(nowMs);
+    this.checkOverdue(nowMs);
     this.#clock.defer(() => this.#fireIfDue(name, timer));
   }
 

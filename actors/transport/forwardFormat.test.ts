@@ -4,12 +4,12 @@ import { ByteWriter } from '../wire/bytes.js';
 import { predictMessageBytes } from '../wire/frameFragments.js';
 import { WireError } from '../wire/wireError.js';
 import {
-  decodeAnswer,
-  decodeRequest,
-  encodeAnswer,
-  encodeRequest,
+  decodeForwardRequest,
+  decodeForwardResponse,
+  encodeForwardRequest,
+  encodeForwardResponse,
   isLongLivedRequest,
-  leftOutAt,
+  omittedResultAt,
 } from './forwardFormat.js';
 import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
@@ -47,7 +47,7 @@ const text = fc.string({ unit: 'grapheme' });
 
 const responses: fc.Arbitrary<ForwardAnswer> = fc.oneof(
   fc.record({ type: fc.constant('done' as const), index: id, bytes }),
-  id.map((index) => leftOutAt(index)),
+  id.map((index) => omittedResultAt(index)),
   fc.record({ type: fc.constant('threw' as const), message: text }),
   fc.record({
     type: fc.constantFrom('notDone' as const, 'unknown' as const, 'expired' as const),
@@ -67,24 +67,26 @@ describe('forwarded requests and responses on the wire', () => {
     const original = { kind: 'command', ...noSession, bytes: new Uint8Array(300_000) } as const;
     const encode = (request: ForwardRequest) =>
       bytesOf((writer) => {
-        encodeRequest(writer, 1, 2, request, false);
+        encodeForwardRequest(writer, 1, 2, request, false);
         writer.bytes(request.bytes);
       });
     expect(predictMessageBytes(encode(original).subarray(0, 200))).toBe(encode(original).length);
-    expect(decodeRequest(encode(original))).toEqual({ id: 1, term: 2, ...original });
+    expect(decodeForwardRequest(encode(original))).toEqual({ id: 1, term: 2, ...original });
     const withSession = { ...original, sessionId: 9, firstUnacknowledged: 5 };
     expect(predictMessageBytes(encode(withSession))).toBe(0);
-    expect(decodeRequest(encode(withSession))).toEqual({ id: 1, term: 2, ...withSession });
+    expect(decodeForwardRequest(encode(withSession))).toEqual({ id: 1, term: 2, ...withSession });
   });
 
   it('round-trip', () => {
     fc.assert(
       fc.property(id, id, request, responses, (number, term, original, response) => {
-        const sent = bytesOf((writer) => encodeRequest(writer, number, term, original));
-        expect(decodeRequest(sent)).toEqual({ id: number, term, ...original });
+        const sent = bytesOf((writer) => encodeForwardRequest(writer, number, term, original));
+        expect(decodeForwardRequest(sent)).toEqual({ id: number, term, ...original });
         expect(isLongLivedRequest(sent)).toBe(['watch', 'members'].includes(original.kind));
-        const encodedResponse = bytesOf((writer) => encodeAnswer(writer, number, response));
-        expect(decodeAnswer(encodedResponse)).toEqual({ id: number, answer: response });
+        const encodedResponse = bytesOf((writer) =>
+          encodeForwardResponse(writer, number, response),
+        );
+        expect(decodeForwardResponse(encodedResponse)).toEqual({ id: number, answer: response });
       }),
       { seed: 1, numRuns: 300 },
     );
@@ -98,13 +100,13 @@ describe('forwarded requests and responses on the wire', () => {
       firstUnacknowledged: 0,
       bytes: Uint8Array.of(0xaa, 0xbb),
     };
-    const sent = bytesOf((writer) => encodeRequest(writer, 258, 0, watch));
+    const sent = bytesOf((writer) => encodeForwardRequest(writer, 258, 0, watch));
     const zero = [0, 0, 0, 0, 0, 0, 0, 0];
     const number = [2, 1, 0, 0, 0, 0, 0, 0];
     expect([...sent]).toEqual([[1, 16], number, zero, zero, zero, zero, [0xaa, 0xbb]].flat());
     for (const code of [0, 5, 6, 9, 15, 20, 255]) {
       const unknown = sent.with(1, code);
-      expect(() => decodeRequest(unknown)).toThrow(`unknown request kind ${code}`);
+      expect(() => decodeForwardRequest(unknown)).toThrow(`unknown request kind ${code}`);
       expect(isLongLivedRequest(unknown)).toBe(false);
     }
     expect(isLongLivedRequest(Uint8Array.of())).toBe(false);
@@ -126,16 +128,18 @@ describe('forwarded requests and responses on the wire', () => {
         fc.nat(),
         fc.nat(255),
         (random, response, original, offset, value) => {
-          onlyWireErrors(() => decodeRequest(random));
-          onlyWireErrors(() => decodeAnswer(random));
-          const encodedResponse = bytesOf((writer) => encodeAnswer(writer, 5, response));
+          onlyWireErrors(() => decodeForwardRequest(random));
+          onlyWireErrors(() => decodeForwardResponse(random));
+          const encodedResponse = bytesOf((writer) => encodeForwardResponse(writer, 5, response));
           onlyWireErrors(() =>
-            decodeAnswer(encodedResponse.with(offset % encodedResponse.length, value)),
+            decodeForwardResponse(encodedResponse.with(offset % encodedResponse.length, value)),
           );
-          expect(() => decodeAnswer(encodedResponse.subarray(0, offset % 14))).toThrow(WireError);
-          const sent = bytesOf((writer) => encodeRequest(writer, 5, 3, original));
-          onlyWireErrors(() => decodeRequest(sent.with(offset % sent.length, value)));
-          expect(() => decodeRequest(sent.subarray(0, offset % 42))).toThrow(WireError);
+          expect(() => decodeForwardResponse(encodedResponse.subarray(0, offset % 14))).toThrow(
+            WireError,
+          );
+          const sent = bytesOf((writer) => encodeForwardRequest(writer, 5, 3, original));
+          onlyWireErrors(() => decodeForwardRequest(sent.with(offset % sent.length, value)));
+          expect(() => decodeForwardRequest(sent.subarray(0, offset % 42))).toThrow(WireError);
         },
       ),
       { seed: 1, numRuns: 300 },

@@ -48,7 +48,7 @@ const resultOmittedCode = 6;
  * Appends request `id`, addressed to the leader of `term` (0 for any leader). If `includesPayload`
  * is false, the caller must append `request.bytes`.
  */
-export function encodeRequest(
+export function encodeForwardRequest(
   writer: ByteWriter,
   id: number,
   term: number,
@@ -74,7 +74,7 @@ export function isLongLivedRequest(body: Uint8Array): boolean {
 }
 
 /** Decodes a request. Throws a WireError for invalid input. */
-export function decodeRequest(body: Uint8Array): ForwardedRequest {
+export function decodeForwardRequest(body: Uint8Array): ForwardedRequest {
   return withWireErrors(() => {
     const reader = new ByteReader(body);
     readVersion(reader);
@@ -96,7 +96,11 @@ export function decodeRequest(body: Uint8Array): ForwardedRequest {
 }
 
 /** Appends the response to request `id`. */
-export function encodeAnswer(writer: ByteWriter, id: number, response: ForwardAnswer): void {
+export function encodeForwardResponse(
+  writer: ByteWriter,
+  id: number,
+  response: ForwardAnswer,
+): void {
   writer.u8(wireVersion);
   const isResultOmitted = response.type === 'done' && response.isLeftOut === true;
   writer.u8(isResultOmitted ? resultOmittedCode : responseTypes.indexOf(response.type) + 1);
@@ -108,7 +112,7 @@ export function encodeAnswer(writer: ByteWriter, id: number, response: ForwardAn
 }
 
 /** Decodes a response and the id of its request. Throws a WireError for invalid input. */
-export function decodeAnswer(body: Uint8Array): { id: number; answer: ForwardAnswer } {
+export function decodeForwardResponse(body: Uint8Array): { id: number; answer: ForwardAnswer } {
   return withWireErrors(() => {
     const reader = new ByteReader(body);
     readVersion(reader);
@@ -117,7 +121,7 @@ export function decodeAnswer(body: Uint8Array): { id: number; answer: ForwardAns
     const type = isResultOmitted ? 'done' : responseTypes[code - 1];
     const id = reader.u53();
     if (type === undefined) throw new RangeError(`unknown response type ${code}`);
-    const response = isResultOmitted ? leftOutAt(reader.u53()) : readResponse(reader, type);
+    const response = isResultOmitted ? omittedResultAt(reader.u53()) : readResponse(reader, type);
     if (reader.remaining > 0) throw new RangeError(`${reader.remaining} bytes after the response`);
     return { id, answer: response };
   });
@@ -126,7 +130,7 @@ export function decodeAnswer(body: Uint8Array): { id: number; answer: ForwardAns
 /**
  * Returns a `done` response without a result. Any server that has applied `index` can compute it.
  */
-export function leftOutAt(index: number): ForwardAnswer {
+export function omittedResultAt(index: number): ForwardAnswer {
   return { type: 'done', index, bytes: noBytes, isLeftOut: true };
 }
 

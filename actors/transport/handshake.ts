@@ -33,7 +33,7 @@ export const wireVersions = { lowest: wireVersion, highest: wireVersion } as con
 export const newerCommandLevel = 2;
 
 /** Fields that this release sends in every hello and reply. */
-export const selfDescription = { recoveryEpoch: 0, featureLevel: membersLevel } as const;
+export const releaseFields = { recoveryEpoch: 0, featureLevel: membersLevel } as const;
 
 const addressRemedy = 'check the addresses of the servers';
 
@@ -84,7 +84,7 @@ export class Handshake {
       serverId,
       storeId,
       receiverId,
-      ...selfDescription,
+      ...releaseFields,
       token: '',
       founding: this.knownServers.founding,
       ...this.knownServers.ownAddress,
@@ -111,7 +111,7 @@ export class Handshake {
       this.#notify({ type: 'toldTime', serverId: hello.serverId, wallMs: hello.wallMs });
     const { serverId, storeId } = this.#options;
     const version = Math.min(hello.highestVersion, wireVersions.highest);
-    return { type: 'accepted', version, serverId, storeId, ...selfDescription };
+    return { type: 'accepted', version, serverId, storeId, ...releaseFields };
   }
 
   /** Returns the dialer's side of a handshake with `receiverId`. */
@@ -278,7 +278,7 @@ export class ClientHandshake implements DialerHandshake {
       serverId: '',
       storeId: '',
       receiverId: '',
-      ...selfDescription,
+      ...releaseFields,
       token: this.#token,
       founding: '',
       address: '',

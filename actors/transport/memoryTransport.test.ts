@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import type { Message } from '../../machines/messages.js';
 import { transportContract } from '../../testing/contracts/transportContract.js';
 import {
-  asked,
+  closeTransport,
   heartbeat,
-  stopped,
+  sessionlessRequest,
   type TransportPair,
 } from '../../testing/contracts/transportPair.js';
 import { systemClock } from '../time/clock.js';
@@ -17,7 +17,7 @@ async function makePair(): Promise<TransportPair> {
   const network = memoryNetwork({ defer: (run) => clock.defer(run) });
   const a = network.transport('a');
   const b = network.transport('b');
-  return { a, b, options, close: async () => void (await Promise.all([a, b].map(stopped))) };
+  return { a, b, options, close: async () => void (await Promise.all([a, b].map(closeTransport))) };
 }
 
 function options(serverId: string): TransportOptions {
@@ -84,12 +84,12 @@ describe('memoryNetwork', () => {
     b.forwarded$.subscribe(() => {});
     const stream = a.forward('b', 1);
     const responses: ForwardAnswer['type'][] = [];
-    stream.request(asked('command'), ({ type }) => responses.push(type));
+    stream.request(sessionlessRequest('command'), ({ type }) => responses.push(type));
     turn();
     network.cut('b', 'a');
-    stream.request(asked('command'), ({ type }) => responses.push(type));
+    stream.request(sessionlessRequest('command'), ({ type }) => responses.push(type));
     network.cut('a', 'b');
-    a.forward('b', 1).request(asked('command'), ({ type }) => responses.push(type));
+    a.forward('b', 1).request(sessionlessRequest('command'), ({ type }) => responses.push(type));
     turn();
     expect(responses).toEqual(['unknown', 'notDone', 'notDone']);
   });
@@ -127,7 +127,7 @@ describe('memoryNetwork', () => {
     const stream = a.forward('b', 1);
     const responses: ForwardAnswer[] = [];
     for (let i = 0; i <= 65_536; i++)
-      stream.request(asked('query'), (result) => responses.push(result));
+      stream.request(sessionlessRequest('query'), (result) => responses.push(result));
     turn();
     expect(responses).toEqual([{ type: 'notDone', reason: 'overloaded' }]);
   });

@@ -13,7 +13,12 @@ import type { Clock } from '../time/clock.js';
 import { Handshake } from './handshake.js';
 import type { HandshakeReply, Hello } from './handshakeFormat.js';
 import { plainTextIdentity } from './peerIdentity.js';
-import { answers, PendingAnswers, requestsMaxDefault, type TakeAnswer } from './pendingAnswers.js';
+import {
+  PendingRequests,
+  type ResponseCallback,
+  requestsMaxDefault,
+  transportResponses,
+} from './pendingAnswers.js';
 import type {
   Forwarded,
   ForwardRequest,
@@ -307,7 +312,7 @@ class MemoryForwardStream implements ForwardStream {
   readonly #from: StreamEnd;
   readonly #to: StreamEnd | undefined;
   readonly #term: number;
-  readonly #pending = new PendingAnswers();
+  readonly #pending = new PendingRequests();
   /** By request id, the callback to run if the stream closes before the response. */
   readonly #disconnectCallbacks = new Map<number, () => void>();
   #isOpen: boolean;
@@ -327,10 +332,10 @@ class MemoryForwardStream implements ForwardStream {
     return ends.includes(serverA) && ends.includes(serverB);
   }
 
-  request(request: ForwardRequest, onResponse: TakeAnswer): void {
-    if (!this.#isOpen) return this.#queue.run(() => onResponse(answers.notConnected));
+  request(request: ForwardRequest, onResponse: ResponseCallback): void {
+    if (!this.#isOpen) return this.#queue.run(() => onResponse(transportResponses.notConnected));
     if (this.#pending.size >= requestsMaxDefault)
-      return this.#queue.run(() => onResponse(answers.overloaded));
+      return this.#queue.run(() => onResponse(transportResponses.overloaded));
     const id = this.#pending.add(onResponse);
     this.#queue.run(() => this.#deliver(id, request));
   }
@@ -342,13 +347,13 @@ class MemoryForwardStream implements ForwardStream {
     const callbacks = [...this.#disconnectCallbacks.values()];
     this.#disconnectCallbacks.clear();
     for (const run of callbacks) this.#queue.run(run);
-    this.#pending.settleAll(answers.streamEnded);
+    this.#pending.settleAll(transportResponses.streamEnded);
   }
 
   #deliver(id: number, request: ForwardRequest): void {
     if (!this.#isOpen) return;
     const { forwarded$ } = this.#to!;
-    if (!forwarded$.observed) return void this.#pending.settle(id, answers.nobodyListens);
+    if (!forwarded$.observed) return void this.#pending.settle(id, transportResponses.noHandler);
     const { kind, sessionId, sequence, firstUnacknowledged, bytes, answerBytesMax } = request;
     let hasResponded = false;
     forwarded$.next({

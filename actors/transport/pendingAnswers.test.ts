@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { PendingAnswers } from './pendingAnswers.js';
+import { PendingRequests } from './pendingAnswers.js';
 import type { ForwardAnswer } from './transport.js';
 
 const notDone: ForwardAnswer = { type: 'notDone', reason: 'no' };
@@ -7,7 +7,7 @@ const unknown: ForwardAnswer = { type: 'unknown', reason: 'lost' };
 
 describe('PendingRequests', () => {
   it('settles each request once, and rejects unknown ids', () => {
-    const pending = new PendingAnswers();
+    const pending = new PendingRequests();
     const received: ForwardAnswer[] = [];
     const id = pending.add((response) => received.push(response));
     expect(pending.settle(id + 1, notDone)).toBe(false);
@@ -18,7 +18,7 @@ describe('PendingRequests', () => {
   });
 
   it('settles all pending requests in order, except those added meanwhile', () => {
-    const pending = new PendingAnswers();
+    const pending = new PendingRequests();
     const received: string[] = [];
     pending.add(() => {
       received.push('first');

@@ -1,28 +1,28 @@
 /** Tracks the pending requests of one stream, so that each gets exactly one response. */
-import { Numbered } from '../pending/numbered.js';
+import { SequenceMap } from '../pending/numbered.js';
 import type { ForwardAnswer } from './transport.js';
 
 /** Default limit on the pending requests of a stream. Further requests get *not done* at once. */
 export const requestsMaxDefault = 65_536;
 
 /** Responses that the transport generates itself. */
-export const answers = {
+export const transportResponses = {
   /** The request was never sent. */
   notConnected: { type: 'notDone', reason: 'no connection' },
   /** The request was not processed because too many are pending. */
   overloaded: { type: 'notDone', reason: 'overloaded' },
   /** The request arrived at a server without a request handler. */
-  nobodyListens: { type: 'notDone', reason: 'that server takes no requests' },
+  noHandler: { type: 'notDone', reason: 'that server takes no requests' },
   /** The request was sent, and its outcome is unknown. */
   streamEnded: { type: 'unknown', reason: 'the connection ended before the answer' },
 } as const satisfies Record<string, ForwardAnswer>;
 
 /** Receives the response to a request. */
-export type TakeAnswer = (response: ForwardAnswer) => void;
+export type ResponseCallback = (response: ForwardAnswer) => void;
 
 /** The callbacks of pending requests, by request id. */
-export class PendingAnswers {
-  readonly #pending = new Numbered<TakeAnswer>();
+export class PendingRequests {
+  readonly #pending = new SequenceMap<ResponseCallback>();
   #lastId = 0;
 
   get size(): number {
@@ -30,7 +30,7 @@ export class PendingAnswers {
   }
 
   /** Registers a callback and returns its request id. Ids start at 1. */
-  add(callback: TakeAnswer): number {
+  add(callback: ResponseCallback): number {
     const id = ++this.#lastId;
     this.#pending.set(id, callback);
     return id;

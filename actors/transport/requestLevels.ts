@@ -23,7 +23,7 @@ export function requiredFeatureLevel(kind: string): number {
  * Returns an error response if a server that would receive a request of this kind runs a release
  * that does not support it.
  */
-export function tooNewAmong(
+export function checkFeatureLevels(
   featureLevels: ReadonlyMap<ServerId, number> | undefined,
   kind: string,
   isRecipient: (id: ServerId) => boolean = () => true,

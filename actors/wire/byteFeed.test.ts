@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteFeed, type WantingBytes } from './byteFeed.js';
+import { ByteFeed, type ByteParser } from './byteFeed.js';
 
 /** A parser that reads the given lengths, in order. */
-function* parseLengths(lengths: readonly number[]): WantingBytes<number[][]> {
+function* parseLengths(lengths: readonly number[]): ByteParser<number[][]> {
   const reads: number[][] = [];
   for (const length of lengths) reads.push([...(yield length)]);
   return reads;
@@ -55,7 +55,7 @@ describe('ByteFeed', () => {
   });
 
   it('propagates errors of the parser from push', () => {
-    function* failingParser(): WantingBytes<void> {
+    function* failingParser(): ByteParser<void> {
       yield 1;
       throw new Error('not this');
     }

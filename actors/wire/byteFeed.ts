@@ -4,20 +4,20 @@
  * A parser coroutine: yields the number of bytes that it needs next, and receives exactly that
  * many. It must validate a length from the input before yielding it, since that much is allocated.
  */
-export type WantingBytes<T> = Generator<number, T, Uint8Array>;
+export type ByteParser<T> = Generator<number, T, Uint8Array>;
 
 /**
  * Drives one parser. Errors of the parser propagate from `push`, which must not be called again.
  */
 export class ByteFeed<T> {
-  readonly #parser: WantingBytes<T>;
+  readonly #parser: ByteParser<T>;
   #parserStep: IteratorResult<number, T>;
   /** Accumulates the requested bytes when they span several chunks. */
   #partial: Uint8Array | undefined;
   #partialLength = 0;
   #offset = 0;
 
-  constructor(parser: WantingBytes<T>) {
+  constructor(parser: ByteParser<T>) {
     this.#parser = parser;
     this.#parserStep = parser.next();
   }

@@ -4,7 +4,7 @@
  */
 import { loadU32 } from './bytes.js';
 import { entryHeaderBytes } from './entryFormat.js';
-import { GatheredBytes } from './gatheredBytes.js';
+import { ByteAccumulator } from './gatheredBytes.js';
 import { entryMessageBytesMin, typeCodes } from './wire.js';
 import { WireError } from './wireError.js';
 
@@ -33,7 +33,7 @@ export class MemoryBudget {
 export class FragmentAssembler {
   readonly #messageBytesMax: number;
   readonly #budget: MemoryBudget | undefined;
-  readonly #received = new GatheredBytes();
+  readonly #received = new ByteAccumulator();
   /** The first bytes of the message, and the total length predicted from them (0 if unknown). */
   readonly #prefix = new Uint8Array(entryMessageBytesMin);
   #predictedBytes = 0;

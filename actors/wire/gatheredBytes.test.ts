@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { GatheredBytes } from './gatheredBytes.js';
+import { ByteAccumulator } from './gatheredBytes.js';
 
 describe('ByteAccumulator', () => {
   it('joins small and large chunks in order, and can be reused', () => {
-    const accumulator = new GatheredBytes();
+    const accumulator = new ByteAccumulator();
     for (const expected of [0, 20_000]) {
       const chunks = [1, 2, 5_000, 3, 6_000, 7_000, 4].map((length, i) =>
         new Uint8Array(length).fill(i + 1),
@@ -15,7 +15,7 @@ describe('ByteAccumulator', () => {
   });
 
   it('copies a small view instead of retaining its large buffer', () => {
-    const accumulator = new GatheredBytes();
+    const accumulator = new ByteAccumulator();
     const memory = new Uint8Array(100_000).fill(1);
     accumulator.add(memory.subarray(0, 5_000));
     memory.fill(2);
@@ -23,7 +23,7 @@ describe('ByteAccumulator', () => {
   });
 
   it('allocates the expected size once an eighth has arrived, and copies each byte once', () => {
-    const accumulator = new GatheredBytes();
+    const accumulator = new ByteAccumulator();
     const chunk = new Uint8Array(100_000).fill(1);
     for (let n = 0; n < 20; n++) {
       accumulator.add(chunk, 2_000_000);
@@ -37,7 +37,7 @@ describe('ByteAccumulator', () => {
   });
 
   it('accepts more bytes than expected', () => {
-    const accumulator = new GatheredBytes();
+    const accumulator = new ByteAccumulator();
     for (let n = 0; n < 13; n++) accumulator.add(new Uint8Array(100_000).fill(n), 1_100_000);
     const joined = accumulator.take();
     expect([0, 10, 11, 12].map((n) => joined[n * 100_000])).toEqual([0, 10, 11, 12]);

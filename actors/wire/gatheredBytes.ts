@@ -14,7 +14,7 @@ const preallocateBytesMin = 1024 * 1024;
 /** The final buffer is allocated only if it is at most this many times the bytes received. */
 const preallocateRatioMax = 8;
 
-export class GatheredBytes {
+export class ByteAccumulator {
   #chunks: Uint8Array[] = [];
   /** Small chunks that follow `#chunks`, copied together. */
   #smallChunks: ByteWriter | undefined;

@@ -3,7 +3,7 @@
  * a rebalance.
  */
 import { slotCount } from '../../services/kv/store/keySlot.js';
-import { without } from '../../services/shards/shardRanges.js';
+import { subtractRange } from '../../services/shards/shardRanges.js';
 import { withCluster } from '../harness/processCluster.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { RaftchartCluster } from '../harness/raftchartCluster.js';
@@ -46,7 +46,7 @@ async function measureJoin(
   const moved = after
     .flatMap((group) => {
       const previousRanges = before.find((previous) => previous.name === group.name)?.ranges ?? [];
-      return previousRanges.reduce(without, group.ranges);
+      return previousRanges.reduce(subtractRange, group.ranges);
     })
     .reduce((sum, { first, last }) => sum + last - first + 1, 0);
   print(`A third group joins two: ${moved} slots move (≤ ${movedSlotsMax})`);

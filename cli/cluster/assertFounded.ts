@@ -1,11 +1,11 @@
 /** Prevents a server from starting in a folder that was not bootstrapped for it. */
 
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import { folderContent, validateFolderOwner } from './bootstrapCluster.js';
 import type { InitOptions } from './init.js';
 
-/** Rejects with a {@link Refusal} if the folder is empty or belongs to another server. */
-export async function assertFounded({
+/** Rejects with a {@link CliError} if the folder is empty or belongs to another server. */
+export async function assertBootstrapped({
   id,
   cluster,
   data,
@@ -16,10 +16,10 @@ export async function assertFounded({
     const lostDataAdvice =
       'if it has lost its data, start it with --join under a new id, and swap it in with ' +
       '"raftchart member replace"';
-    throw new Refusal(
+    throw new CliError(
       `server ${id} was never bootstrapped in ${data}: ${newClusterAdvice}; ${lostDataAdvice}`,
     );
   }
   const ownerError = validateFolderOwner(data, content, { cluster, id });
-  if (ownerError !== undefined) throw new Refusal(ownerError);
+  if (ownerError !== undefined) throw new CliError(ownerError);
 }

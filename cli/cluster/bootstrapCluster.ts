@@ -12,12 +12,12 @@ import {
   foundKvServer,
   inspectFolder,
 } from '../../services/kv/nodeKvFolder.js';
-import { Refusal, refuse } from '../refusal.js';
+import { CliError, throwAsCliError } from '../refusal.js';
 import { type ClusterPlan, type PlannedServer, raftAddresses } from './clusterPlan.js';
 
-/** Inspects a server's folder without modifying it. Rejects with a {@link Refusal}. */
+/** Inspects a server's folder without modifying it. Rejects with a {@link CliError}. */
 export async function folderContent(folder: string): Promise<FolderContent> {
-  return promisify(inspectFolder)(folder).catch(refuse);
+  return promisify(inspectFolder)(folder).catch(throwAsCliError);
 }
 
 /** Returns an error message if the folder belongs to another server or cluster. */
@@ -37,7 +37,7 @@ export function validateFolderOwner(
 
 /**
  * Returns whether it bootstrapped a new cluster, and which servers have lost their data. Rejects
- * with a {@link Refusal}, changing nothing, if the servers with data are not a majority.
+ * with a {@link CliError}, changing nothing, if the servers with data are not a majority.
  */
 export async function bootstrapCluster(
   plan: ClusterPlan,
@@ -48,12 +48,12 @@ export async function bootstrapCluster(
     await bootstrapServers(plan);
     return { isNew: true, lost: [] };
   }
-  if (2 * empty.length >= plan.servers.length) throw new Refusal(majorityLostMessage(plan, empty));
+  if (2 * empty.length >= plan.servers.length) throw new CliError(majorityLostMessage(plan, empty));
   return { isNew: false, lost: empty };
 }
 
 /**
- * Returns the servers without data. Rejects with a {@link Refusal} if a folder belongs to another
+ * Returns the servers without data. Rejects with a {@link CliError} if a folder belongs to another
  * server.
  */
 export async function emptyServers(plan: ClusterPlan): Promise<readonly PlannedServer[]> {
@@ -72,7 +72,7 @@ function assertFolderOwner(
   content: FolderContent & { type: 'founded' },
 ): void {
   const ownerError = validateFolderOwner(folder, content, { cluster, id });
-  if (ownerError !== undefined) throw new Refusal(ownerError);
+  if (ownerError !== undefined) throw new CliError(ownerError);
 }
 
 /**
@@ -84,7 +84,7 @@ async function assertNoExtraServers({ folder, servers }: ClusterPlan): Promise<v
   const content = await folderContent(join(folder, nextId));
   if (content.type === 'empty') return;
   const remedy = 'start as many servers as the cluster has, with --servers';
-  throw new Refusal(`${folder} also has a server ${nextId}; ${remedy}`);
+  throw new CliError(`${folder} also has a server ${nextId}; ${remedy}`);
 }
 
 function majorityLostMessage(
@@ -102,7 +102,7 @@ function majorityLostMessage(
   );
 }
 
-/** Bootstraps all of `newServers`, or none. Rejects with a {@link Refusal}. */
+/** Bootstraps all of `newServers`, or none. Rejects with a {@link CliError}. */
 export async function bootstrapServers(
   plan: ClusterPlan,
   newServers = plan.servers,
@@ -120,6 +120,6 @@ export async function bootstrapServers(
     // Rolling back is safe, since no server has run. A folder without its identity file counts as
     // empty, so the next start bootstraps all.
     for (const { folder } of bootstrapped) await unlink(join(folder, identityName));
-    refuse(error);
+    throwAsCliError(error);
   }
 }

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Status } from '../../actors/observing/status.js';
-import type { Output } from '../terminal/linesInPlace.js';
+import type { TerminalOutput } from '../terminal/linesInPlace.js';
 import type { ServerRow } from './clusterTable.js';
 import { createDisplay } from './display.js';
 
 /** A fake terminal that supports moving the cursor up and clearing the rest of the screen. */
-class Screen implements Output {
+class Screen implements TerminalOutput {
   readonly isTTY = true;
   readonly columns = 80;
   lines: string[] = [''];

@@ -1,7 +1,7 @@
 /** The output of `start`: a live table on a terminal, and otherwise a line per change of leader. */
 
-import type { Output } from '../terminal/linesInPlace.js';
-import { Redrawn } from '../terminal/redrawn.js';
+import type { TerminalOutput } from '../terminal/linesInPlace.js';
+import { ThrottledLines } from '../terminal/redrawn.js';
 import { clusterTable, roleText, type ServerRow } from './clusterTable.js';
 
 export interface Display {
@@ -14,28 +14,28 @@ export interface Display {
 }
 
 /** Returns the display that suits the output stream. */
-export function createDisplay(output: Output): Display {
+export function createDisplay(output: TerminalOutput): Display {
   return output.isTTY === true ? new LiveTable(output) : new ChangeLines(output);
 }
 
 class LiveTable implements Display {
-  readonly #lines: Redrawn;
+  readonly #lines: ThrottledLines;
   #rows: readonly ServerRow[] = [];
 
-  constructor(output: Output) {
+  constructor(output: TerminalOutput) {
     const hasColor = output.hasColors?.() ?? false;
-    this.#lines = new Redrawn(output, (width) =>
+    this.#lines = new ThrottledLines(output, (width) =>
       this.#rows.length === 0 ? [] : ['', ...clusterTable(this.#rows, width, hasColor)],
     );
   }
 
   update(rows: readonly ServerRow[]): void {
     this.#rows = rows;
-    this.#lines.changed();
+    this.#lines.scheduleRedraw();
   }
 
   printLine(line: string): void {
-    this.#lines.say(line);
+    this.#lines.printLine(line);
   }
 
   close(): void {
@@ -44,12 +44,12 @@ class LiveTable implements Display {
 }
 
 class ChangeLines implements Display {
-  readonly #output: Output;
+  readonly #output: TerminalOutput;
   #hasAnnouncedStart = false;
   /** The last line printed about each group's leader. */
   readonly #leaders = new Map<string, string>();
 
-  constructor(output: Output) {
+  constructor(output: TerminalOutput) {
     this.#output = output;
   }
 

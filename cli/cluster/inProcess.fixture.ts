@@ -4,7 +4,7 @@
  */
 import { expect, vi } from 'vitest';
 import { type Actions, program } from '../program.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import { init } from './init.js';
 import { getKey, setKey } from './keyCommands.js';
 import { changeMembers, listMembers } from './members/member.js';
@@ -64,8 +64,8 @@ async function captureOutput(run: () => Promise<unknown>) {
     await run();
     return { lines, cliError: undefined };
   } catch (error) {
-    expect(error).toBeInstanceOf(Refusal);
-    return { lines, cliError: error as Refusal };
+    expect(error).toBeInstanceOf(CliError);
+    return { lines, cliError: error as CliError };
   } finally {
     log.mockRestore();
     write.mockRestore();

@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import type { ServerId } from '../../machines/entry.js';
 import { groupName, groupNumber } from '../../services/kv/hosting/groupName.js';
 import { foundKvServer, groupFolder } from '../../services/kv/nodeKvFolder.js';
-import { Refusal, refuse } from '../refusal.js';
+import { CliError, throwAsCliError } from '../refusal.js';
 import { folderContent } from './bootstrapCluster.js';
 import { assertNoPortCollisions, groupAddresses } from './groups/groupPorts.js';
 
@@ -17,21 +17,21 @@ export interface InitOptions {
   readonly groups?: number;
 }
 
-/** Prints what it bootstrapped. Rejects with a {@link Refusal}. */
+/** Prints what it bootstrapped. Rejects with a {@link CliError}. */
 export async function init(options: InitOptions): Promise<void> {
-  const newGroups = await found(options);
+  const newGroups = await bootstrapFolder(options);
   const { id, data } = options;
   console.log(`bootstrapped server ${id} of cluster ${newGroups.join(', ')} in ${data}`);
 }
 
 /**
  * Bootstraps the server in each group that its folder does not have yet, and returns the names of
- * those groups. Rejects with a {@link Refusal}, changing nothing, if it has them all.
+ * those groups. Rejects with a {@link CliError}, changing nothing, if it has them all.
  */
-export async function found(options: InitOptions): Promise<readonly string[]> {
+export async function bootstrapFolder(options: InitOptions): Promise<readonly string[]> {
   const { id, cluster, servers, data, groups = 1 } = options;
   if (groups > 1 && groupNumber(cluster) > 1) {
-    throw new Refusal(`--groups is for the first group of a cluster, and not for ${cluster}`);
+    throw new CliError(`--groups is for the first group of a cluster, and not for ${cluster}`);
   }
   assertNoPortCollisions(servers, groups);
   const newGroups: string[] = [];
@@ -40,16 +40,16 @@ export async function found(options: InitOptions): Promise<readonly string[]> {
     const content = await folderContent(folder);
     const name = groupName(cluster, number);
     if (content.type === 'founded' && (content.id !== id || content.cluster !== name)) {
-      throw new Refusal(`${alreadyHoldsText(folder, content)}; choose another with --data`);
+      throw new CliError(`${alreadyHoldsText(folder, content)}; choose another with --data`);
     }
     if (content.type === 'founded') continue;
     const serverOptions = { id, cluster: name, servers: groupAddresses(servers, number), folder };
-    await promisify(foundKvServer)(serverOptions).catch(refuse);
+    await promisify(foundKvServer)(serverOptions).catch(throwAsCliError);
     newGroups.push(name);
   }
   if (newGroups.length > 0) return newGroups;
   const ownerText = alreadyHoldsText(data, { cluster, id });
-  throw new Refusal(`${ownerText}; start it with "serve", without --bootstrap`);
+  throw new CliError(`${ownerText}; start it with "serve", without --bootstrap`);
 }
 
 function alreadyHoldsText(

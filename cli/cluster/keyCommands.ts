@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { type Address, parseAddress } from '../../actors/transport/address.js';
 import { addressText } from '../optionValues.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import type { RedisReply } from './redisClient.js';
 import { assertNoError, sendRedisCommands } from './redisClient.js';
 
@@ -11,10 +11,12 @@ export interface KeyOptions {
   readonly password?: string;
 }
 
-/** Prints the raw value and a newline. Rejects with a {@link Refusal} if the key does not exist. */
+/**
+ * Prints the raw value and a newline. Rejects with a {@link CliError} if the key does not exist.
+ */
 export async function getKey(key: string, { connect, password }: KeyOptions): Promise<void> {
   const reply = await sendKeyCommand(connect, ['GET', key], password);
-  if (reply.type !== 'bytes') throw new Refusal(`there is no key ${JSON.stringify(key)}`);
+  if (reply.type !== 'bytes') throw new CliError(`there is no key ${JSON.stringify(key)}`);
   process.stdout.write(reply.bytes);
   process.stdout.write('\n');
 }
@@ -26,7 +28,7 @@ export async function setKey(
   { connect, password }: KeyOptions,
 ): Promise<void> {
   const reply = await sendKeyCommand(connect, ['SET', key, value], password);
-  if (reply.type !== 'text') throw new Refusal(`${addressText(connect)} sent an unexpected reply`);
+  if (reply.type !== 'text') throw new CliError(`${addressText(connect)} sent an unexpected reply`);
   console.log(reply.text);
 }
 

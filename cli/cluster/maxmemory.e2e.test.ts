@@ -1,13 +1,13 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
-import { Workplace } from '../commandRun.fixture.js';
+import { TempWorkspace } from '../commandRun.fixture.js';
 import { ServeCluster } from './serveCluster.fixture.js';
 
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let cluster: ServeCluster;
 
 beforeEach(() => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
 });
 
 afterEach(async () => {

@@ -2,16 +2,16 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
-import { type CommandRun, mainPath, Workplace } from '../commandRun.fixture.js';
+import { type CommandRun, mainPath, TempWorkspace } from '../commandRun.fixture.js';
 import { runInProcess } from './inProcess.fixture.js';
 import { ServeCluster, type ServeClusterMember } from './serveCluster.fixture.js';
 
 // The tests share one cluster and run in order, because processes are slow to start.
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let cluster: ServeCluster;
 
 beforeAll(async () => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
   cluster = await ServeCluster.create(workspace, 3);
   for (const server of cluster.servers) cluster.serve(server);
   await cluster.leader();

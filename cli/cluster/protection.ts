@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { TlsOptions } from '../../actors/transport/tcp/nodeTls.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 
 export interface ProtectionOptions {
   /** Paths of the servers' CA certificate, and of this process's certificate and key. */
@@ -58,7 +58,7 @@ function addPlainTextOption(command: Command): Command {
 }
 
 /** Fails with a usage error if a server has some but not all of the required TLS options. */
-export function assertWholeTls(options: ProtectionOptions, command: Command): void {
+export function assertServerTls(options: ProtectionOptions, command: Command): void {
   const { tlsCa, tlsCert, tlsKey, tlsClientCa } = options;
   const hasAnyOption = [tlsCa, tlsCert, tlsKey, tlsClientCa].some((file) => file !== undefined);
   const hasRequiredOptions = [tlsCa, tlsCert, tlsKey].every((file) => file !== undefined);
@@ -85,18 +85,18 @@ export function tlsPathsOf(options: ProtectionOptions): TlsOptions | undefined {
 }
 
 /**
- * Reads a token file, without its trailing newline. Throws a {@link Refusal} if it is unreadable or
- * empty.
+ * Reads a token file, without its trailing newline. Throws a {@link CliError} if it is unreadable
+ * or empty.
  */
-export function tokenIn(file: string | undefined): string | undefined {
+export function readTokenFile(file: string | undefined): string | undefined {
   if (file === undefined) return undefined;
   let token: string;
   try {
     token = readFileSync(file, 'utf8').replace(/\r?\n$/u, '');
   } catch (error) {
     const { message } = error as Error;
-    throw new Refusal(`the client token cannot be read: ${message}`, { cause: error });
+    throw new CliError(`the client token cannot be read: ${message}`, { cause: error });
   }
   if (token !== '') return token;
-  throw new Refusal(`the file ${file} is empty; write the token of native clients into it`);
+  throw new CliError(`the file ${file} is empty; write the token of native clients into it`);
 }

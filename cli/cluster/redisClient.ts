@@ -5,14 +5,14 @@
 import { connect } from 'node:net';
 import type { Address } from '../../actors/transport/address.js';
 import { addressText } from '../optionValues.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 
 /** Default timeout for replies. A server itself gives up on a command after 5,000 ms. */
 export const defaultReplyTimeoutMs = 10_000;
 
 /**
  * Sends the commands as one pipeline, preceded by AUTH if there is a password. Rejects with a
- * {@link Refusal}.
+ * {@link CliError}.
  */
 export async function sendRedisCommands(
   address: Address,
@@ -27,9 +27,9 @@ export async function sendRedisCommands(
   return replies;
 }
 
-/** Throws a {@link Refusal} that quotes the reply if it is an error. */
+/** Throws a {@link CliError} that quotes the reply if it is an error. */
 export function assertNoError(address: Address, reply: RedisReply): void {
-  if (reply.type === 'error') throw new Refusal(`${addressText(address)} replied: ${reply.text}`);
+  if (reply.type === 'error') throw new CliError(`${addressText(address)} replied: ${reply.text}`);
 }
 
 function exchange(
@@ -45,7 +45,7 @@ function exchange(
       clearTimeout(timer);
       socket.destroy();
       reject(
-        new Refusal(
+        new CliError(
           isSent ? noReplyMessage(address, reason, commands) : unreachableMessage(address, reason),
         ),
       );

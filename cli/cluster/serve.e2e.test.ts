@@ -2,15 +2,15 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type CommandRun, Workplace } from '../commandRun.fixture.js';
+import { type CommandRun, TempWorkspace } from '../commandRun.fixture.js';
 import { freePorts } from '../freePorts.js';
 import { runInProcess } from './inProcess.fixture.js';
 
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let ports: { redis: number; raft: number };
 
 beforeEach(async () => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
   const [redis = 0, raft = 0] = await freePorts(2);
   ports = { redis, raft };
 });

@@ -6,19 +6,19 @@ import type { Address } from '../../actors/transport/address.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Settings } from '../../machines/settings.js';
-import { openDoor } from '../../services/kv/checkRedisAuth.js';
+import { checkRedisAuth } from '../../services/kv/checkRedisAuth.js';
 import { firstGroup } from '../../services/kv/hosting/groupName.js';
 import type { KvGroupOptions } from '../../services/kv/kvServerOptions.js';
 import { inspectGroups } from '../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../services/kv/nodeKvServer.js';
 import { addressText, raftPortOffset } from '../optionValues.js';
-import { Refusal, refuse } from '../refusal.js';
-import { assertFounded } from './assertFounded.js';
+import { CliError, throwAsCliError } from '../refusal.js';
+import { assertBootstrapped } from './assertFounded.js';
 import { folderContent, validateFolderOwner } from './bootstrapCluster.js';
 import { groupAddress, groupAddresses } from './groups/groupPorts.js';
-import { found, type InitOptions } from './init.js';
+import { bootstrapFolder, type InitOptions } from './init.js';
 import { prepareJoin } from './members/join.js';
-import { type ProtectionOptions, tlsPathsOf, tokenIn } from './protection.js';
+import { type ProtectionOptions, readTokenFile, tlsPathsOf } from './protection.js';
 import { ipcSupervisor, type StopMode, type Supervisor, terminalSupervisor } from './supervisor.js';
 import { statusIntervalMs } from './supervisorMessages.js';
 
@@ -53,8 +53,8 @@ export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOp
 }
 
 /**
- * Resolves when the server has stopped. Rejects with a {@link Refusal} if it cannot start, or fails
- * later.
+ * Resolves when the server has stopped. Rejects with a {@link CliError} if it cannot start, or
+ * fails later.
  */
 export async function serve(options: ServeOptions): Promise<void> {
   const { id, cluster, redis } = options;
@@ -63,8 +63,8 @@ export async function serve(options: ServeOptions): Promise<void> {
   try {
     const createServer = serverFactory(options);
     const { password, redisWithoutPassword: noPasswordBeyondLoopback } = options;
-    const authError = openDoor({ redisHost: redis.host, password, noPasswordBeyondLoopback });
-    if (authError !== undefined) refuse(new Error(authError));
+    const authError = checkRedisAuth({ redisHost: redis.host, password, noPasswordBeyondLoopback });
+    if (authError !== undefined) throwAsCliError(new Error(authError));
     await prepareFolder(options);
     await runUntilStopped(createServer(await hostedGroups(options)), supervisor, options);
   } finally {
@@ -75,9 +75,9 @@ export async function serve(options: ServeOptions): Promise<void> {
 /** Bootstraps the folder, prepares it for joining, or checks that it belongs to this server. */
 async function prepareFolder(options: ServeOptions): Promise<void> {
   const { servers = {}, join: addresses } = options;
-  if (options.bootstrap === true) return void (await found({ ...options, servers }));
+  if (options.bootstrap === true) return void (await bootstrapFolder({ ...options, servers }));
   const isNew = addresses !== undefined && (await folderContent(options.data)).type === 'empty';
-  if (!isNew) return assertFounded(options);
+  if (!isNew) return assertBootstrapped(options);
   await prepareJoin({ ...options, join: addresses, address: advertisedAddress(options)! });
 }
 
@@ -106,7 +106,7 @@ function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[
     isForClusters: options.redisCluster,
     noPasswordBeyondLoopback: options.redisWithoutPassword,
     tls: tls === undefined ? undefined : tlsFiles(tls),
-    clientToken: tokenIn(options.clientTokenFile),
+    clientToken: readTokenFile(options.clientTokenFile),
     plainTextBeyondLoopback: options.plainTextBeyondLoopback,
     dataBytesMax: options.maxmemory,
     drainMs,
@@ -162,12 +162,12 @@ async function runUntilStopped(
   server.onNotice((notice) => supervisor.report({ type: 'notice', notice }));
   const start = promisify((done: (error: Error | undefined) => void) => server.start(done));
   // A stop during startup makes `start` fail, which is not an error.
-  await start().catch((error) => isStopping || refuse(error));
+  await start().catch((error) => isStopping || throwAsCliError(error));
   const stopReporting = reportStatusChanges(server, supervisor);
   for (const line of joinInstructions(server.status(), options)) console.log(line);
   await stopped;
   stopReporting();
-  if (failure !== undefined) refuse(failure);
+  if (failure !== undefined) throwAsCliError(failure);
 }
 
 /** Returns instructions for adding a joining server, or nothing if it is already a member. */
@@ -225,7 +225,7 @@ interface FirstGroupOptions {
 }
 
 /**
- * Returns the additional groups in the data folder. Rejects with a {@link Refusal} if one belongs
+ * Returns the additional groups in the data folder. Rejects with a {@link CliError} if one belongs
  * to another server.
  */
 async function hostedGroups({
@@ -235,11 +235,11 @@ async function hostedGroups({
   servers = {},
   listen,
 }: FirstGroupOptions): Promise<readonly KvGroupOptions[]> {
-  const groups = await promisify(inspectGroups)(data).catch(refuse);
+  const groups = await promisify(inspectGroups)(data).catch(throwAsCliError);
   return groups.map(({ number, folder, content }) => {
     const expected = { id, cluster: `${firstGroup(cluster)}/${number}` };
     const ownerError = validateFolderOwner(folder, content, expected);
-    if (ownerError !== undefined) throw new Refusal(ownerError);
+    if (ownerError !== undefined) throw new CliError(ownerError);
     return {
       cluster: content.cluster,
       servers: groupAddresses(servers, number),

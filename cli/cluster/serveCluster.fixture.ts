@@ -1,7 +1,7 @@
 /** A cluster of `raftchart serve` processes for end-to-end tests. */
 import { Redis } from 'ioredis';
-import { patienceMs } from '../../properties/support/eventually.js';
-import { type CommandRun, type Workplace } from '../commandRun.fixture.js';
+import { hangTimeoutMs } from '../../properties/support/eventually.js';
+import { type CommandRun, type TempWorkspace } from '../commandRun.fixture.js';
 import { freePorts } from '../freePorts.js';
 import { ClusterPoller, fetchStatus } from './clusterPolling.js';
 
@@ -18,15 +18,15 @@ const electionTimeoutMs = 1_500;
 
 export class ServeCluster {
   readonly servers: readonly ServeClusterMember[];
-  readonly #workspace: Workplace;
+  readonly #workspace: TempWorkspace;
   readonly #clients: Redis[] = [];
 
-  private constructor(workspace: Workplace, servers: readonly ServeClusterMember[]) {
+  private constructor(workspace: TempWorkspace, servers: readonly ServeClusterMember[]) {
     this.#workspace = workspace;
     this.servers = servers;
   }
 
-  static async create(workspace: Workplace, count: number): Promise<ServeCluster> {
+  static async create(workspace: TempWorkspace, count: number): Promise<ServeCluster> {
     const ports = await freePorts(2 * count);
     const servers = Array.from({ length: count }, (_, i): ServeClusterMember => {
       return {
@@ -71,7 +71,7 @@ export class ServeCluster {
   /** Waits until a majority follows one leader, and returns it. */
   async leader(): Promise<ServeClusterMember> {
     const statuses = () => Promise.all(this.servers.map(({ redisPort }) => fetchStatus(redisPort)));
-    const { id } = await new ClusterPoller(statuses, patienceMs).leader();
+    const { id } = await new ClusterPoller(statuses, hangTimeoutMs).leader();
     return this.servers.find((server) => server.id === id)!;
   }
 

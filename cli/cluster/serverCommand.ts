@@ -19,7 +19,7 @@ export function serverCommand(parent: Command, name: string, description: string
 }
 
 /** Adds the required option `--servers`. */
-export function namingServers(command: Command): Command {
+export function requireServersOption(command: Command): Command {
   const text = 'all servers and their addresses: s1=host:port,s2=...';
   return command.requiredOption('--servers <list>', text, serversValue);
 }
@@ -37,7 +37,10 @@ interface ServerListOptions {
 }
 
 /** Fails with a usage error if `--servers` is given but does not include this server. */
-export function assertNamed({ id, servers = {} }: ServerListOptions, command: Command): void {
+export function assertListedInServers(
+  { id, servers = {} }: ServerListOptions,
+  command: Command,
+): void {
   const listedIds = Object.keys(servers);
   if (listedIds.length === 0 || listedIds.includes(id)) return;
   command.error(`error: --servers names ${listedIds.join(', ')}, but not this server, ${id}`);

@@ -2,7 +2,7 @@
 import type { Address } from '../../actors/transport/address.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { addressText } from '../optionValues.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import { assertNoError, defaultReplyTimeoutMs, sendRedisCommands } from './redisClient.js';
 
 /** The options of commands that query several servers. */
@@ -15,7 +15,7 @@ export interface ServersOptions {
 export interface ReportResult {
   readonly address: Address;
   readonly report: KvReport | undefined;
-  readonly error: Refusal | undefined;
+  readonly error: CliError | undefined;
 }
 
 /** Queries all servers concurrently. A server that fails yields a result with `error`. */
@@ -29,14 +29,14 @@ export function fetchReports(
         const report = await fetchReport(address, password, timeoutMs);
         return { address, report, error: undefined };
       } catch (error) {
-        if (!(error instanceof Refusal)) throw error;
+        if (!(error instanceof CliError)) throw error;
         return { address, report: undefined, error };
       }
     }),
   );
 }
 
-/** Fetches one server's report. Rejects with a {@link Refusal}. */
+/** Fetches one server's report. Rejects with a {@link CliError}. */
 export async function fetchReport(
   address: Address,
   password: string | undefined,
@@ -47,7 +47,7 @@ export async function fetchReport(
   if (!isOtherProduct) assertNoError(address, reply!);
   const report = reply?.type === 'bytes' ? parseReport(reply.bytes) : undefined;
   if (report !== undefined) return report;
-  throw new Refusal(`the server at ${addressText(address)} is not a raftchart server`);
+  throw new CliError(`the server at ${addressText(address)} is not a raftchart server`);
 }
 
 /**
@@ -60,7 +60,7 @@ export function leaderReport(results: readonly ReportResult[]): KvReport | undef
 }
 
 /** Returns the error of the first server that failed. */
-export function firstError(results: readonly ReportResult[]): Refusal | undefined {
+export function firstError(results: readonly ReportResult[]): CliError | undefined {
   return results.find(({ error }) => error !== undefined)?.error;
 }
 

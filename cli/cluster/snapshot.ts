@@ -3,7 +3,7 @@ import type { Address } from '../../actors/transport/address.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { addressText } from '../optionValues.js';
 import { poll } from '../polling.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import { assertNoError, sendRedisCommands } from './redisClient.js';
 import { fetchReport, type ServersOptions } from './serverReports.js';
 
@@ -12,7 +12,7 @@ const snapshotTimeoutMs = 600_000;
 const pollIntervalMs = 20;
 
 /**
- * Snapshots one server at a time, so that a majority stays fast. Rejects with a {@link Refusal}.
+ * Snapshots one server at a time, so that a majority stays fast. Rejects with a {@link CliError}.
  */
 export async function takeSnapshots({ connect, password }: ServersOptions): Promise<void> {
   for (const address of connect) {
@@ -44,13 +44,13 @@ async function takeSnapshot(
   const finalReport = await poll(snapshotTimeoutMs, pollIntervalMs, async () => {
     const report = await fetchGroupReport();
     if (report.snapshotError !== null) {
-      throw new Refusal(`${id} could not take a snapshot: ${report.snapshotError}`);
+      throw new CliError(`${id} could not take a snapshot: ${report.snapshotError}`);
     }
     return report.snapshotIndex >= lastApplied ? report : undefined;
   });
   if (finalReport !== undefined) return finalReport;
   const serverLabel = `${id} at ${addressText(address)}`;
-  throw new Refusal(
+  throw new CliError(
     `the snapshot of ${serverLabel} takes more than ` +
       `${snapshotTimeoutMs / 1000} s; it continues in the background`,
   );

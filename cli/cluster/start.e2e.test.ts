@@ -3,8 +3,8 @@ import { createServer } from 'node:net';
 import path from 'node:path';
 import { Redis } from 'ioredis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, patienceMs } from '../../properties/support/eventually.js';
-import { type CommandRun, Workplace } from '../commandRun.fixture.js';
+import { eventually, hangTimeoutMs } from '../../properties/support/eventually.js';
+import { type CommandRun, TempWorkspace } from '../commandRun.fixture.js';
 import { freeBasePort } from '../freePorts.js';
 import { raftPortOffset } from '../optionValues.js';
 import { bootstrapCluster } from './bootstrapCluster.js';
@@ -14,12 +14,12 @@ import { sendRedisCommands } from './redisClient.js';
 /** The ports that `start` needs for three servers, as offsets from `--port`. */
 const neededPorts = [0, 1, 2].flatMap((i) => [i, i + raftPortOffset]);
 
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let port: number;
 const clients: Redis[] = [];
 
 beforeEach(async () => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
   port = await freeBasePort(neededPorts);
 });
 
@@ -95,7 +95,7 @@ describe('raftchart start', () => {
     await start().printed(new RegExp(`redis-cli -p ${port} SET greeting hello`, 'u'));
     const set = [['SET', 'greeting', 'hello']];
     const replies = [0, 1, 2].map((i) =>
-      sendRedisCommands({ host: '127.0.0.1', port: port + i }, set, undefined, patienceMs),
+      sendRedisCommands({ host: '127.0.0.1', port: port + i }, set, undefined, hangTimeoutMs),
     );
     for (const [reply] of await Promise.all(replies)) {
       // On a busy machine, the first election may outlast a command's timeout.

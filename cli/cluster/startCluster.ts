@@ -17,7 +17,7 @@ import { dataBytesMax } from '../../services/kv/nodeDataBytesMax.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 import { probePort } from '../freePorts.js';
 import { raftPortOffset } from '../optionValues.js';
-import { Refusal, refuse } from '../refusal.js';
+import { CliError, throwAsCliError } from '../refusal.js';
 import { bootstrapCluster, folderContent } from './bootstrapCluster.js';
 import {
   type ClusterPlan,
@@ -98,7 +98,7 @@ export async function startCluster(options: StartOptions): Promise<void> {
 function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroups: number): void {
   const [absentId] = Object.keys(absent);
   if (newGroups === 0 || absentId === undefined) return;
-  throw new Refusal(`${absentId} has no data here: replace it before adding groups`);
+  throw new CliError(`${absentId} has no data here: replace it before adding groups`);
 }
 
 /** Exits if a hung disk blocks the bootstrap after a signal. */
@@ -128,7 +128,7 @@ class LocalCluster {
   readonly #servers: readonly ServerProcess[];
   #wasUp = false;
   #stopping: Promise<void> | undefined;
-  #failure: Refusal | undefined;
+  #failure: CliError | undefined;
   #settle: () => void = () => {};
 
   constructor(plan: ClusterPlan, settings: ServerSettings, display: Display) {
@@ -170,7 +170,7 @@ class LocalCluster {
     const outcome = await server.stop();
     this.#display.printLine(`${outcome} ${server.planned.id}${suffix}`);
     const { id } = server.planned;
-    if (outcome === 'killed') this.#failure ??= new Refusal(`server ${id} did not stop in time`);
+    if (outcome === 'killed') this.#failure ??= new CliError(`server ${id} did not stop in time`);
   }
 
   #onChange(server: ServerProcess): void {
@@ -185,10 +185,10 @@ class LocalCluster {
   #onServerDown({ planned: { id }, exitReason, stderrLines }: ServerProcess): void {
     for (const line of stderrLines) this.#display.printLine(`${id}: ${line}`);
     if (!this.#wasUp) {
-      this.#failure = new Refusal(`server ${id} did not start: ${exitReason}`);
+      this.#failure = new CliError(`server ${id} did not start: ${exitReason}`);
       void this.stop();
     } else if (this.#servers.every(({ isFinished }) => isFinished)) {
-      this.#failure = new Refusal(`server ${id}, the last one, is down: ${exitReason}`);
+      this.#failure = new CliError(`server ${id}, the last one, is down: ${exitReason}`);
       void this.stop();
     } else {
       this.#display.printLine(`${id} is down: ${exitReason}; the others continue`);
@@ -221,7 +221,7 @@ class LocalCluster {
 }
 
 /**
- * Rejects with a {@link Refusal} that names the first unavailable port. A port that is taken after
+ * Rejects with a {@link CliError} that names the first unavailable port. A port that is taken after
  * this check is reported by its server.
  */
 async function assertPortsFree({ servers }: ClusterPlan, groups = 1): Promise<void> {
@@ -240,7 +240,7 @@ async function assertPortsFree({ servers }: ClusterPlan, groups = 1): Promise<vo
 async function assertPortFree(port: number, purpose: string): Promise<void> {
   const error = await probePort(port);
   if (error !== undefined)
-    throw new Refusal(portErrorMessage(port, purpose, error), { cause: error });
+    throw new CliError(portErrorMessage(port, purpose, error), { cause: error });
 }
 
 function portErrorMessage(
@@ -267,7 +267,7 @@ async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefin
   let latest: Configuration | undefined;
   for (const { folder, membersChanged } of folders.values()) {
     if (membersChanged !== true) continue;
-    const survey = await promisify(surveyFolder)(nodeDisk(folder)).catch(refuse);
+    const survey = await promisify(surveyFolder)(nodeDisk(folder)).catch(throwAsCliError);
     const { configuration } = survey!;
     if (configuration.index > (latest?.index ?? 0)) latest = configuration;
   }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { KvReport } from '../../services/kv/kvReport.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import { leaderReport, type ReportResult } from './serverReports.js';
 import { statusDocument, statusTable } from './status.js';
 
@@ -53,7 +53,7 @@ const leader = resultOf(2, {
 const down: ReportResult = {
   address: { host: 'h', port: 3 },
   report: undefined,
-  error: new Refusal('no server at h:3'),
+  error: new CliError('no server at h:3'),
 };
 
 describe('the table of servers', () => {

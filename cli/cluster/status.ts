@@ -57,7 +57,7 @@ async function watch(options: StatusOptions): Promise<void> {
       for (const line of lines.slice(skipsHeader ? 1 : 0)) console.log(line);
     },
   );
-  stopSignals.forget();
+  stopSignals.dispose();
 }
 
 function formatStatus({ json }: StatusOptions, results: readonly ReportResult[]): string[] {

@@ -1,14 +1,14 @@
 import { connect } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
-import { Workplace } from '../commandRun.fixture.js';
+import { TempWorkspace } from '../commandRun.fixture.js';
 import { ServeCluster, type ServeClusterMember } from './serveCluster.fixture.js';
 
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let cluster: ServeCluster;
 
 beforeEach(() => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
 });
 
 afterEach(async () => {

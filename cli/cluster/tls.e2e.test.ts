@@ -3,19 +3,19 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createClient } from '../../actors/client/createClient.js';
 import { tcpClientPort } from '../../actors/transport/tcp/nodeTcpClient.js';
-import { authority } from '../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
+import { createAuthority } from '../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { Clerk } from '../../services/kv/clerk.js';
 import { bytesCodec } from '../../services/kv/store/kvStore.js';
-import { Workplace } from '../commandRun.fixture.js';
+import { TempWorkspace } from '../commandRun.fixture.js';
 import { ServeCluster } from './serveCluster.fixture.js';
 
-const serverCa = authority('servers');
-let workspace: Workplace;
+const serverCa = createAuthority('servers');
+let workspace: TempWorkspace;
 let cluster: ServeCluster;
 
 beforeEach(async () => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
   cluster = await ServeCluster.create(workspace, 2);
   write('ca.pem', serverCa.cert);
 });

@@ -2,7 +2,7 @@
 import type { ServerId } from '../../machines/entry.js';
 import type { KvReport } from '../../services/kv/kvReport.js';
 import { poll } from '../polling.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import { assertNoError, sendRedisCommands } from './redisClient.js';
 import {
   fetchReports,
@@ -24,7 +24,7 @@ const transferTimeoutMs = 10_000;
 const pollIntervalMs = 10;
 const replyTimeoutMs = 2_000;
 
-/** Prints the new leader and the time taken. Rejects with a {@link Refusal}. */
+/** Prints the new leader and the time taken. Rejects with a {@link CliError}. */
 export async function transferLeadership(options: TransferOptions): Promise<void> {
   const { to, password, group } = options;
   const results = await fetchGroupReports(options);
@@ -43,7 +43,7 @@ export async function transferLeadership(options: TransferOptions): Promise<void
   const timing = `after ${durationMs} ms; previous leader: ${leader.id}`;
   const line = `${newLeader.id} leads in term ${newLeader.term}, ${timing}`;
   if (to !== undefined && newLeader.id !== to)
-    throw new Refusal(`${line}; ${to} did not take over`);
+    throw new CliError(`${line}; ${to} did not take over`);
   console.log(line);
 }
 
@@ -64,25 +64,25 @@ async function waitForNewLeader(leader: KvReport, options: TransferOptions): Pro
       current !== undefined && current.id === leader.id && current.transferTo === null;
     if (!isAborted) return undefined;
     const remedy = 'check the lag of the followers with "raftchart status", then try again';
-    throw new Refusal(
+    throw new CliError(
       `${leader.id} still leads in term ${leader.term}: no other server took over; ${remedy}`,
     );
   });
   if (newLeader !== undefined) return newLeader;
   const remedy = 'name all servers with --connect, and check with "raftchart status"';
-  throw new Refusal(`no new leader was found within ${transferTimeoutMs / 1000} s; ${remedy}`);
+  throw new CliError(`no new leader was found within ${transferTimeoutMs / 1000} s; ${remedy}`);
 }
 
-function noLeaderError(results: readonly ReportResult[]): Refusal {
+function noLeaderError(results: readonly ReportResult[]): CliError {
   const reportWithLeader = results.find(
     ({ report }) => (report?.leaderId ?? null) !== null,
   )?.report;
   if (reportWithLeader !== undefined) {
-    return new Refusal(
+    return new CliError(
       `${reportWithLeader.leaderId} leads but did not respond; add its address to --connect`,
     );
   }
   const isAnyUp = results.some(({ report }) => report !== undefined);
-  if (isAnyUp) return new Refusal('there is no leader: a majority of the servers must be up');
+  if (isAnyUp) return new CliError('there is no leader: a majority of the servers must be up');
   return firstError(results)!;
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ownLayouts } from '../../diagram/drawing/ownLayouts.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import { type DiagramOptions, diagram } from './diagram.js';
 import { diagramFormats } from './diagramNames.js';
 import { ownCharts } from './ownCharts.js';
@@ -29,9 +29,9 @@ async function errorMessageOf(
   options: Partial<DiagramOptions> = {},
 ): Promise<string> {
   const error: unknown = await runDiagram(name, options).catch((reason: unknown) => reason);
-  expect(error).toBeInstanceOf(Refusal);
-  expect((error as Refusal).exitCode).toBe(2);
-  return (error as Refusal).message;
+  expect(error).toBeInstanceOf(CliError);
+  expect((error as CliError).exitCode).toBe(2);
+  return (error as CliError).message;
 }
 
 const xstate = import.meta.resolve('xstate');

@@ -17,8 +17,8 @@ import { type Coverage, withCoverage, withUntaken } from '../../diagram/withCove
 import { BadInput, parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
 import type { Schema } from '../../sim/format/schema.js';
-import { inputName, inputText, understood } from '../inputFile.js';
-import { Refusal, refuse } from '../refusal.js';
+import { inputName, inputText, parseInput } from '../inputFile.js';
+import { CliError, throwAsCliError } from '../refusal.js';
 import type { CampaignResult } from '../simulator/campaignReport.js';
 import type { DiagramFormat } from './diagramNames.js';
 import { badInput, type DiagramSource, diagramSource } from './diagramSource.js';
@@ -75,7 +75,9 @@ export async function diagram(name: string, options: DiagramOptions): Promise<vo
   const chart = transformedChart(source, options);
   const write = writers[format];
   const title = role === undefined ? source.title : `${chart.name}: ${role}`;
-  const text = await Promise.resolve(write(chart, { ...source, title }, theme)).catch(refuse);
+  const text = await Promise.resolve(write(chart, { ...source, title }, theme)).catch(
+    throwAsCliError,
+  );
   if (out !== undefined) return writeOut(out, text);
   // Ignore write errors: the reader may have closed the pipe.
   await new Promise<void>((resolve) => process.stdout.write(text, () => resolve()));
@@ -114,7 +116,7 @@ function writeOut(out: string, text: string): void {
   } catch (error) {
     const { code = 'an error' } = error as NodeJS.ErrnoException;
     const reason = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
-    throw new Refusal(`${out}: ${reason}; name a file that can be written`, { cause: error });
+    throw new CliError(`${out}: ${reason}; name a file that can be written`, { cause: error });
   }
 }
 
@@ -135,7 +137,7 @@ function withCoverageFile({ chart, isSimulated }: DiagramSource, file: string): 
     assertCountsMatch(chart, counts, name);
     return withCoverage(chart, counts);
   }
-  const result = understood(() => parseJson(text, resultSchema, name)) as CampaignResult;
+  const result = parseInput(() => parseJson(text, resultSchema, name)) as CampaignResult;
   if (isSimulated) return withUntaken(chart, result.transitions.untaken);
   throw badInput(
     `${name}: the simulator does not cover ${chart.id}; give counts by transition instead`,

@@ -5,8 +5,8 @@ import process from 'node:process';
 import { type AnyStateMachine, type Chart, chartOf } from '../../diagram/chart.js';
 import { nearestName } from '../../diagram/nearestName.js';
 import { importModule } from '../../services/mapReduce/node/nodeImportModule.js';
-import { loadFlaw } from '../../services/mapReduce/node/nodeLoadFlaw.js';
-import { Refusal } from '../refusal.js';
+import { describeLoadError } from '../../services/mapReduce/node/nodeLoadFlaw.js';
+import { CliError } from '../refusal.js';
 import { verdictCodes } from '../simulator/campaignReport.js';
 import { type OwnChartName, ownChartNames } from './diagramNames.js';
 import { ownCharts } from './ownCharts.js';
@@ -32,11 +32,11 @@ export async function diagramSource(source: string): Promise<DiagramSource> {
 }
 
 /** Creates a usage error with the exit code for bad input. */
-export function badInput(message: string, cause?: unknown): Refusal {
-  return new Refusal(message, { exitCode: verdictCodes.badInput, cause });
+export function badInput(message: string, cause?: unknown): CliError {
+  return new CliError(message, { exitCode: verdictCodes.badInput, cause });
 }
 
-function unknownName(source: string): Refusal {
+function unknownName(source: string): CliError {
   const nearest = nearestName(source, ownChartNames);
   const hint =
     nearest === undefined ? `name one of ${ownChartNames.join(', ')}` : `did you mean ${nearest}?`;
@@ -64,7 +64,10 @@ async function loadExports(file: string): Promise<Readonly<Record<string, unknow
   try {
     return await importModule(path.resolve(file));
   } catch (error) {
-    throw badInput(`${file}: it cannot be loaded: ${loadFlaw(path.resolve(file), error)}`, error);
+    throw badInput(
+      `${file}: it cannot be loaded: ${describeLoadError(path.resolve(file), error)}`,
+      error,
+    );
   }
 }
 

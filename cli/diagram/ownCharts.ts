@@ -13,10 +13,10 @@ import { cron } from '../../services/recipes/cron.js';
 import { map } from '../../services/recipes/map.js';
 import { queue } from '../../services/recipes/queue.js';
 import { lock } from '../../services/recipes/semaphore.js';
-import { givingMachine } from '../../services/shards/giving.js';
+import { rebalanceMachine } from '../../services/shards/giving.js';
 import { moveMachine } from '../../services/shards/move.js';
 import { shards } from '../../services/shards/shards.js';
-import { transactionMachine } from '../../services/transactions/transaction.js';
+import { coordinatorMachine } from '../../services/transactions/transaction.js';
 import type { OwnChartName } from './diagramNames.js';
 
 /** A chart that ships with the project. */
@@ -76,10 +76,13 @@ export const ownCharts: Readonly<Record<OwnChartName, OwnChart>> = {
   map: serviceChart(map, 'A map: keys with versioned values'),
   counter: serviceChart(counter, 'A counter: every addition counts once'),
   shards: serviceChart(shards(), 'The shard plan: which group is to own which shards'),
-  giving: serviceChart(givingMachine, 'Migrating shards to a group in batches, while it responds'),
+  giving: serviceChart(
+    rebalanceMachine,
+    'Migrating shards to a group in batches, while it responds',
+  ),
   move: serviceChart(moveMachine, 'A shard move, as seen by the leader of the source group'),
   transaction: serviceChart(
-    transactionMachine,
+    coordinatorMachine,
     'A cross-group transaction, as seen by its coordinator',
   ),
   job: serviceChart(job, 'A MapReduce job: all maps, then all reduces, then publishing the output'),

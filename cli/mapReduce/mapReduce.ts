@@ -1,9 +1,9 @@
 /** Dispatches the subcommands of `raftchart mapreduce`, loading each lazily. */
 import { defaultWorkerCount } from '../../services/mapReduce/node/nodeWorkerCount.js';
-import type { MapReduceOrder } from './mapReduceOrders.js';
+import type { MapReduceInvocation } from './mapReduceOrders.js';
 
 /** Runs a subcommand to completion. Rejects with a `Refusal`. */
-export async function mapReduce(invocation: MapReduceOrder): Promise<void> {
+export async function mapReduce(invocation: MapReduceInvocation): Promise<void> {
   switch (invocation.type) {
     case 'run':
       return run(invocation);
@@ -23,7 +23,10 @@ export async function mapReduce(invocation: MapReduceOrder): Promise<void> {
 }
 
 /** Starts the worker processes first, so that they boot while the coordinator's modules load. */
-async function run({ files, options }: Extract<MapReduceOrder, { type: 'run' }>): Promise<void> {
+async function run({
+  files,
+  options,
+}: Extract<MapReduceInvocation, { type: 'run' }>): Promise<void> {
   const { prestartWorkers } = await import('../../services/mapReduce/node/nodeWorkerProcess.js');
   const { cluster, workers = cluster === undefined ? defaultWorkerCount() : 0 } = options;
   const killUnusedWorkers = prestartWorkers(workers);

@@ -4,9 +4,9 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../properties/support/eventually.js';
 import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { mainPath, Workplace } from '../commandRun.fixture.js';
+import { mainPath, TempWorkspace } from '../commandRun.fixture.js';
 
-const workplace = new Workplace();
+const workplace = new TempWorkspace();
 const inFolder = (name: string) => path.join(workplace.folder, name);
 const writeApp = (name: string, ...map: string[]) =>
   writeFileSync(

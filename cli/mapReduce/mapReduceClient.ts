@@ -4,9 +4,9 @@ import {
   type Entrance,
   type JobsConnection,
 } from '../../services/mapReduce/node/nodeEntrance.js';
-import { tlsPathsOf, tokenIn } from '../cluster/protection.js';
+import { readTokenFile, tlsPathsOf } from '../cluster/protection.js';
 import { addressText } from '../optionValues.js';
-import { refuse } from '../refusal.js';
+import { throwAsCliError } from '../refusal.js';
 import type { JobClusterOptions } from './mapReduceOrders.js';
 
 /** Converts the options to connection options. Throws a `Refusal` if the token is unreadable. */
@@ -14,7 +14,7 @@ export function connectionOptionsOf(options: JobClusterOptions): Entrance {
   return {
     servers: options.cluster.map(addressText),
     cluster: options.clusterName,
-    token: tokenIn(options.clientTokenFile),
+    token: readTokenFile(options.clientTokenFile),
     tls: tlsPathsOf(options),
     plainTextBeyondLoopback: options.plainTextBeyondLoopback,
   };
@@ -26,6 +26,6 @@ export function mapReduceClient(options: JobClusterOptions): JobsConnection {
   try {
     return connectTo(connectionOptions);
   } catch (error) {
-    return refuse(error);
+    return throwAsCliError(error);
   }
 }

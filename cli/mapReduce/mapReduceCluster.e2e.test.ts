@@ -9,12 +9,12 @@ import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
 import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
-import { type CommandRun, Workplace } from '../commandRun.fixture.js';
+import { type CommandRun, TempWorkspace } from '../commandRun.fixture.js';
 
 const slow = fileURLToPath(
   new URL('../../services/mapReduce/testApps/slow.fixture.js', import.meta.url),
 );
-const workplace = new Workplace();
+const workplace = new TempWorkspace();
 const { folder } = workplace;
 let servers = '';
 let addresses = '';

@@ -6,9 +6,13 @@ import {
   addClientProtection,
   addServerProtection,
   assertClientTls,
-  assertWholeTls,
+  assertServerTls,
 } from '../cluster/protection.js';
-import { assertNamed, namingServers, serverCommand } from '../cluster/serverCommand.js';
+import {
+  assertListedInServers,
+  requireServersOption,
+  serverCommand,
+} from '../cluster/serverCommand.js';
 import {
   addressesValue,
   addressValue,
@@ -107,7 +111,7 @@ function addWorker(mapReduce: Command, actions: Actions): void {
 
 function addServe(mapReduce: Command, actions: Actions): void {
   const description = 'run one server of a cluster that coordinates jobs';
-  const serve = namingServers(serverCommand(mapReduce, 'serve', description))
+  const serve = requireServersOption(serverCommand(mapReduce, 'serve', description))
     .option(
       '--listen <address>',
       'address to listen on, if different from the one in --servers',
@@ -115,8 +119,8 @@ function addServe(mapReduce: Command, actions: Actions): void {
     )
     .option('--found', 'bootstrap the server; for its first start only');
   addServerProtection(serve).action((options: MapReduceServeOptions, command: Command) => {
-    assertNamed(options, command);
-    assertWholeTls(options, command);
+    assertListedInServers(options, command);
+    assertServerTls(options, command);
     return actions.mapreduce({ type: 'serve', options });
   });
 }

@@ -3,12 +3,12 @@ import { jobProgress, leftOut } from '../../services/mapReduce/job/jobProgress.j
 import { boardAt, jobAt } from '../../services/mapReduce/mapReduceMachines.js';
 import { cancelJob, unknownJobError } from '../../services/mapReduce/node/nodeCancelJob.js';
 import type { ActorConnection } from '../../services/replicated/changes/follow.js';
-import { refuse } from '../refusal.js';
+import { throwAsCliError } from '../refusal.js';
 import { mapReduceClient } from './mapReduceClient.js';
-import type { MapReduceOrder } from './mapReduceOrders.js';
+import type { MapReduceInvocation } from './mapReduceOrders.js';
 import { jobProgressLines, skippedLine } from './mapReduceProgress.js';
 
-type JobsInvocation = Extract<MapReduceOrder, { type: 'status' | 'cancel' }>;
+type JobsInvocation = Extract<MapReduceInvocation, { type: 'status' | 'cancel' }>;
 
 /** Runs the subcommand and prints the result. Rejects with a `Refusal`. */
 export async function mapReduceJobs(invocation: JobsInvocation): Promise<void> {
@@ -17,7 +17,7 @@ export async function mapReduceJobs(invocation: JobsInvocation): Promise<void> {
     if (invocation.type === 'cancel') await cancel(connection, invocation.job);
     else await show(connection, invocation.job);
   } catch (error) {
-    refuse(error);
+    throwAsCliError(error);
   } finally {
     await connection.stop();
   }

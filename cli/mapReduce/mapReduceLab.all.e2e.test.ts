@@ -14,11 +14,11 @@ import {
 } from '../../services/mapReduce/exampleText.fixture.js';
 import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
-import { Workplace } from '../commandRun.fixture.js';
+import { TempWorkspace } from '../commandRun.fixture.js';
 
 const appsFolder = fileURLToPath(new URL('../../services/mapReduce/testApps/', import.meta.url));
 const testApp = (name: string) => path.join(appsFolder, `${name}.fixture.js`);
-const texts = new Workplace();
+const texts = new TempWorkspace();
 const workplaces = [texts];
 const bytesEach = triesAll ? labBytesEach : 20_000;
 beforeAll(() => writeExampleTexts(texts.folder, { bytesEach }));
@@ -26,15 +26,15 @@ afterAll(async () => {
   await Promise.all(workplaces.map((workplace) => workplace.remove()));
 });
 
-function newWorkplace(): Workplace {
-  const workplace = new Workplace();
+function newWorkplace(): TempWorkspace {
+  const workplace = new TempWorkspace();
   workplaces.push(workplace);
   cpSync(texts.folder, workplace.folder, { recursive: true });
   return workplace;
 }
 
 /** Runs a job over the example texts and returns its output lines. */
-async function runJob(workplace: Workplace, ...args: string[]): Promise<string[]> {
+async function runJob(workplace: TempWorkspace, ...args: string[]): Promise<string[]> {
   const { folder } = workplace;
   const job = workplace.run('mapreduce', 'run', ...args, ...exampleNames);
   const code = await job.ended;
@@ -100,7 +100,7 @@ describe.concurrent('a job', () => {
   });
 });
 
-function parallelism({ folder }: Workplace, phase: string): string[] {
+function parallelism({ folder }: TempWorkspace, phase: string): string[] {
   const parameters = ['--set', `of=${phase}`, '--set', `folder=${folder}`];
   return ['--app', testApp('parallelism'), ...parameters, '--workers', '2'];
 }

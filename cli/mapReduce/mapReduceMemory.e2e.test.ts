@@ -4,12 +4,12 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { Workplace } from '../commandRun.fixture.js';
+import { TempWorkspace } from '../commandRun.fixture.js';
 
 const app = fileURLToPath(
   new URL('../../services/mapReduce/testApps/manyPairs.fixture.js', import.meta.url),
 );
-const workplace = new Workplace();
+const workplace = new TempWorkspace();
 afterAll(() => workplace.remove());
 
 /** Returns the worker's peak memory in MB, for a map that emits the given amount. */

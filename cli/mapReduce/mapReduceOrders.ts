@@ -49,7 +49,7 @@ export interface StreamOptions {
 }
 
 /** A subcommand with its arguments. */
-export type MapReduceOrder =
+export type MapReduceInvocation =
   | {
       readonly type: 'run';
       readonly files: readonly string[];

@@ -8,8 +8,8 @@ import type {
   StageProgress,
 } from '../../services/mapReduce/job/jobProgress.js';
 import { countText } from '../terminal/countText.js';
-import type { Output } from '../terminal/linesInPlace.js';
-import { Redrawn } from '../terminal/redrawn.js';
+import type { TerminalOutput } from '../terminal/linesInPlace.js';
+import { ThrottledLines } from '../terminal/redrawn.js';
 
 const barLength = 24;
 const kibibyte = 1024;
@@ -103,19 +103,19 @@ export interface ProgressDisplay {
 }
 
 /** Creates the display that suits the output stream. */
-export function progressDisplay(output: Output): ProgressDisplay {
+export function progressDisplay(output: TerminalOutput): ProgressDisplay {
   return output.isTTY === true ? new LiveProgress(output) : new StageLines(output);
 }
 
 class LiveProgress implements ProgressDisplay {
-  readonly #output: Output;
-  readonly #redrawn: Redrawn;
+  readonly #output: TerminalOutput;
+  readonly #redrawn: ThrottledLines;
   #latest: JobProgress | undefined;
   #isClosed = false;
 
-  constructor(output: Output) {
+  constructor(output: TerminalOutput) {
     this.#output = output;
-    this.#redrawn = new Redrawn(output, (width) =>
+    this.#redrawn = new ThrottledLines(output, (width) =>
       this.#latest === undefined
         ? []
         : jobProgressLines(this.#latest).map((line) => line.slice(0, width)),
@@ -124,12 +124,12 @@ class LiveProgress implements ProgressDisplay {
 
   show(progress: JobProgress): void {
     this.#latest = progress;
-    this.#redrawn.changed();
+    this.#redrawn.scheduleRedraw();
   }
 
   print(line: string): void {
     if (this.#isClosed) this.#output.write(`${line}\n`);
-    else this.#redrawn.say(line);
+    else this.#redrawn.printLine(line);
   }
 
   close(): void {
@@ -139,10 +139,10 @@ class LiveProgress implements ProgressDisplay {
 }
 
 class StageLines implements ProgressDisplay {
-  readonly #output: Output;
+  readonly #output: TerminalOutput;
   #state: unknown;
 
-  constructor(output: Output) {
+  constructor(output: TerminalOutput) {
     this.#output = output;
   }
 

@@ -17,7 +17,7 @@ import {
 } from '../../services/mapReduce/node/nodeRunMapReduce.js';
 import { WorkersFailed } from '../../services/mapReduce/node/nodeRunWorkers.js';
 import { addressText } from '../optionValues.js';
-import { refuse } from '../refusal.js';
+import { throwAsCliError } from '../refusal.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { connectionOptionsOf } from './mapReduceClient.js';
 import type { MapReduceRunOptions } from './mapReduceOrders.js';
@@ -41,12 +41,12 @@ export async function mapReduceRun(
     const run = await startMapReduce({ ...jobOptionsOf(files, options, display), signal });
     await waitForJob(run, options, display, signal);
   } catch (error) {
-    if (error === stop.signal.reason) refuse(new JobCancelled());
+    if (error === stop.signal.reason) throwAsCliError(new JobCancelled());
     display.close();
     reportError(error);
   } finally {
     display.close();
-    stop.forget();
+    stop.dispose();
   }
 }
 
@@ -124,6 +124,6 @@ const expectedErrors = [AppRefused, JobRefused, JobFailed, JobCancelled, Workers
 
 /** Turns expected errors into a one-line `Refusal`. Any other error is a bug and is rethrown. */
 function reportError(error: unknown): never {
-  if (expectedErrors.some((kind) => error instanceof kind)) refuse(error);
+  if (expectedErrors.some((kind) => error instanceof kind)) throwAsCliError(error);
   throw error;
 }

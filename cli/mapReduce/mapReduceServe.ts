@@ -8,20 +8,20 @@ import { directoryStore } from '../../actors/store/nodeDirectoryStore.js';
 import { tcpTransport } from '../../actors/transport/tcp/nodeTcpTransport.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import { mapReduceMachines } from '../../services/mapReduce/mapReduceMachines.js';
-import { assertFounded } from '../cluster/assertFounded.js';
-import { found } from '../cluster/init.js';
-import { tlsPathsOf, tokenIn } from '../cluster/protection.js';
+import { assertBootstrapped } from '../cluster/assertFounded.js';
+import { bootstrapFolder } from '../cluster/init.js';
+import { readTokenFile, tlsPathsOf } from '../cluster/protection.js';
 import { addressText } from '../optionValues.js';
-import { Refusal, refuse } from '../refusal.js';
+import { CliError, throwAsCliError } from '../refusal.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import type { MapReduceServeOptions } from './mapReduceOrders.js';
 
-/** Resolves when the server has stopped. Rejects with a {@link Refusal}. */
+/** Resolves when the server has stopped. Rejects with a {@link CliError}. */
 export async function mapReduceServe(options: MapReduceServeOptions): Promise<void> {
   const { id, cluster, servers, data } = options;
   const transport = transportOf(options);
-  if (options.found === true) await found(options);
-  else await assertFounded(options);
+  if (options.found === true) await bootstrapFolder(options);
+  else await assertBootstrapped(options);
   const name = `server ${id} of cluster ${cluster}`;
   const store = directoryStore(data, (line) => console.error(`${name}: ${line}`));
   const stateMachine = mapReduceMachines;
@@ -34,13 +34,13 @@ export async function mapReduceServe(options: MapReduceServeOptions): Promise<vo
   server.events$.subscribe((event) => {
     if (event.type === 'electionWon') console.log(`${name}: leads in term ${event.term}`);
   });
-  await server.start().catch(refuse);
+  await server.start().catch(throwAsCliError);
   console.log(`${name}: up; Ctrl-C stops it`);
   await new Promise<void>((resolve, reject) => {
     if (signal.aborted) resolve();
     signal.addEventListener('abort', () => resolve());
     server.events$.subscribe((event) => {
-      if (event.type === 'failed') reject(new Refusal(event.error.message));
+      if (event.type === 'failed') reject(new CliError(event.error.message));
     });
   });
   await server.stop();
@@ -49,7 +49,7 @@ export async function mapReduceServe(options: MapReduceServeOptions): Promise<vo
 /** The TLS files are read when the transport opens, which also reports their errors. */
 function transportOf(options: MapReduceServeOptions) {
   const { listen } = options;
-  const token = tokenIn(options.clientTokenFile);
+  const token = readTokenFile(options.clientTokenFile);
   const tls = tlsPathsOf(options);
   return tcpTransport({
     plainTextBeyondLoopback: options.plainTextBeyondLoopback === true,

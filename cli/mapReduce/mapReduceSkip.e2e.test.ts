@@ -4,13 +4,13 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { Workplace } from '../commandRun.fixture.js';
+import { TempWorkspace } from '../commandRun.fixture.js';
 
 const badLines = fileURLToPath(
   new URL('../../services/mapReduce/testApps/badLines.fixture.js', import.meta.url),
 );
 const thrown = `what a line (${badLines}:11:34)`;
-const workplace = new Workplace();
+const workplace = new TempWorkspace();
 const { folder } = workplace;
 
 /** Lines of seven bytes each, some of which are replaced by bad ones. */

@@ -6,11 +6,11 @@
 import { resolve } from 'node:path';
 import process from 'node:process';
 import { AppRefused, builtInApps, loadApp } from '../../services/mapReduce/node/nodeLoadApp.js';
-import { placed } from '../../services/mapReduce/node/nodeThrownPlace.js';
+import { addErrorLocation } from '../../services/mapReduce/node/nodeThrownPlace.js';
 import { pipeSource } from '../../services/mapReduce/tasks/nodePipe.js';
 import { readPairs } from '../../services/mapReduce/tasks/nodeReadRun.js';
 import { streamMap, streamReduce } from '../../services/mapReduce/tasks/nodeStreams.js';
-import { refuse } from '../refusal.js';
+import { throwAsCliError } from '../refusal.js';
 import type { StreamOptions } from './mapReduceOrders.js';
 
 /** The exit code that a shell reports for SIGPIPE. */
@@ -26,7 +26,7 @@ export async function mapReduceStream(
   Object.defineProperty(process, 'stdout', { value: process.stderr });
   const isBuiltIn = (builtInApps as readonly string[]).includes(name);
   const app = await loadApp(isBuiltIn ? name : resolve(name), set).catch((error: unknown) => {
-    if (error instanceof AppRefused) refuse(error);
+    if (error instanceof AppRefused) throwAsCliError(error);
     throw error;
   });
   const done =
@@ -37,6 +37,6 @@ export async function mapReduceStream(
     // The reader closed the pipe. Node ignores SIGPIPE, so imitate its exit code.
     if ((error as NodeJS.ErrnoException).code === 'EPIPE') process.exit(brokenPipeExitCode);
     // An app's exception is a user error, not a bug in this program.
-    refuse(placed(error));
+    throwAsCliError(addErrorLocation(error));
   });
 }

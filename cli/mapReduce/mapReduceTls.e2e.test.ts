@@ -3,17 +3,17 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
-import { authority } from '../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
+import { createAuthority } from '../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampleText.fixture.js';
 import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
-import { Workplace } from '../commandRun.fixture.js';
+import { TempWorkspace } from '../commandRun.fixture.js';
 
-const workplace = new Workplace();
+const workplace = new TempWorkspace();
 const { folder } = workplace;
-const [ours, theirs] = [authority('ours'), authority('theirs')];
+const [ours, theirs] = [createAuthority('ours'), createAuthority('theirs')];
 let address = '';
 
 function write(name: string, text: string): void {

@@ -5,9 +5,9 @@ import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
-import { Workplace } from '../commandRun.fixture.js';
+import { TempWorkspace } from '../commandRun.fixture.js';
 
-const workplace = new Workplace();
+const workplace = new TempWorkspace();
 const inFolder = (name: string) => path.join(workplace.folder, name);
 const stripsTypes = Boolean((process.features as { typescript?: unknown }).typescript);
 

@@ -4,7 +4,7 @@ import { JobRefused } from '../../services/mapReduce/job/jobRefused.js';
 import { boardAt } from '../../services/mapReduce/mapReduceMachines.js';
 import type { JobsConnection } from '../../services/mapReduce/node/nodeEntrance.js';
 import { runWorkersAt, WorkersFailed } from '../../services/mapReduce/node/nodeRunWorkers.js';
-import { refuse } from '../refusal.js';
+import { throwAsCliError } from '../refusal.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { mapReduceClient } from './mapReduceClient.js';
 import type { MapReduceWorkerOptions } from './mapReduceOrders.js';
@@ -21,10 +21,10 @@ export async function mapReduceWorker(options: MapReduceWorkerOptions): Promise<
   try {
     await runWorkersAt(connection, { workers, memoryBytes, signal, onLost });
   } catch (error) {
-    if (error instanceof WorkersFailed || error instanceof JobRefused) refuse(error);
+    if (error instanceof WorkersFailed || error instanceof JobRefused) throwAsCliError(error);
     throw error;
   } finally {
-    stop.forget();
+    stop.dispose();
     await connection.stop();
   }
 }

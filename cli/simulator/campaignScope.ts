@@ -11,7 +11,7 @@ import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Schedule } from '../../sim/schedule.js';
 
 /** Part `index` of a campaign that is split into `of` parts, counted from 0. */
-export interface Shard {
+export interface CampaignShard {
   readonly index: number;
   readonly of: number;
 }
@@ -19,7 +19,7 @@ export interface Shard {
 export interface CampaignScope {
   /** The total over all shards. */
   readonly runs: number;
-  readonly shard: Shard;
+  readonly shard: CampaignShard;
   /** Cluster sizes and fault kinds, if restricted. */
   readonly servers?: readonly number[];
   readonly faults?: readonly FaultKind[];
@@ -27,10 +27,10 @@ export interface CampaignScope {
   readonly schedule?: string;
 }
 
-export const unsharded: Shard = { index: 0, of: 1 };
+export const unsharded: CampaignShard = { index: 0, of: 1 };
 
 interface ScopeOptions extends Omit<CampaignScope, 'shard' | 'schedule'> {
-  readonly shard?: Shard;
+  readonly shard?: CampaignShard;
 }
 
 /** Returns the scope for these options and the fixed schedule, if there is one. */

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import { type CheckOptions, check } from './check.js';
 
 let folder = '';
@@ -29,7 +29,7 @@ async function runCheck(path: string, options = kv): Promise<unknown> {
     await check(path, options);
     return process.exitCode;
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof CliError)) throw error;
     return [error.exitCode, error.message];
   }
 }

@@ -14,10 +14,10 @@ import { isDone, type Operation } from '../../sim/linearizability/operation.js';
 import { register } from '../../sim/linearizability/register.js';
 import { sum } from '../../sim/linearizability/runningSum.js';
 import type { Verdict } from '../../sim/linearizability/verdict.js';
-import type { TransactionVerdict, Why } from '../../sim/transactions/anomaly.js';
+import type { DependencyKind, TransactionVerdict } from '../../sim/transactions/anomaly.js';
 import { checkTransactions } from '../../sim/transactions/checkTransactions.js';
 import { listText, type Transaction } from '../../sim/transactions/transaction.js';
-import { inputName, inputText, understood } from '../inputFile.js';
+import { inputName, inputText, parseInput } from '../inputFile.js';
 import { countText } from '../terminal/countText.js';
 import { verdictCodes } from './campaignReport.js';
 
@@ -25,7 +25,7 @@ import { verdictCodes } from './campaignReport.js';
 const transactionLengthMax = 100;
 
 /** Describes each kind of dependency between a transaction and the next one in the cycle. */
-const dependencyTexts: Readonly<Record<Why, (key: string) => string>> = {
+const dependencyTexts: Readonly<Record<DependencyKind, (key: string) => string>> = {
   'written over': (key) => `the next one appended to ${key} after it`,
   read: (key) => `the next one saw what it appended to ${key}`,
   'not seen': (key) => `it did not see what the next one appended to ${key}`,
@@ -102,7 +102,7 @@ const exitCodes: Readonly<Record<Verdict['verdict'], number>> = {
 export async function check(file: string, options: CheckOptions): Promise<void> {
   const { model, states = defaultLimits.states } = options;
   const text = inputText(file, historyBytesMax);
-  const operations = understood(() => parseHistory(text, model, inputName(file)));
+  const operations = parseInput(() => parseHistory(text, model, inputName(file)));
   if (model === 'transactions')
     return checkTransactionHistory(operations as Transaction[], options);
   const verdict = checkLinearizable(operations, models[model], { states });

@@ -7,7 +7,7 @@ import type { Bounds } from '../../sim/explore/bounds.js';
 import { type Exploration, explore as search } from '../../sim/explore/explore.js';
 import { PrefixError } from '../../sim/explore/prefix.js';
 import { inputText } from '../inputFile.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
 
 /** Describes why a search without a violation ended. */
@@ -112,7 +112,7 @@ function runExploration(options: ExploreOptions): Exploration {
     });
   } catch (error) {
     if (!(error instanceof PrefixError)) throw error;
-    throw new Refusal(`${file}: ${error.message}`, { exitCode: 2, cause: error });
+    throw new CliError(`${file}: ${error.message}`, { exitCode: 2, cause: error });
   } finally {
     statusLine?.draw([]);
   }

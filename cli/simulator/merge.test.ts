@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { manyRuns, required } from '../../properties/laws/required.js';
-import { Refusal } from '../refusal.js';
+import { CliError } from '../refusal.js';
 import type { CampaignResult } from './campaignReport.js';
 import { type CampaignScope, scopeOf } from './campaignScope.js';
 import { merge } from './merge.js';
@@ -61,7 +61,7 @@ async function mergeResults(...results: readonly CampaignResult[]): Promise<unkn
     await merge(files, {});
     return process.exitCode;
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof CliError)) throw error;
     return [error.exitCode, error.message.replaceAll(`${folder}/`, '')];
   }
 }

@@ -3,8 +3,8 @@ import process from 'node:process';
 import { clearest, merged } from '../../properties/search/campaign.js';
 import { parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
-import { inputName, inputText, understood } from '../inputFile.js';
-import { Refusal } from '../refusal.js';
+import { inputName, inputText, parseInput } from '../inputFile.js';
+import { CliError } from '../refusal.js';
 import {
   type CampaignResult,
   campaignLines,
@@ -24,7 +24,7 @@ export interface MergeOptions {
 export async function merge(files: readonly string[], { json }: MergeOptions): Promise<void> {
   const results = files.map((file) => {
     const text = inputText(file);
-    return understood(() => parseJson(text, resultSchema, inputName(file))) as CampaignResult;
+    return parseInput(() => parseJson(text, resultSchema, inputName(file))) as CampaignResult;
   });
   const scope = combinedScope(files.map(inputName), results);
   const combined = merged(results.map(campaignOf));
@@ -92,6 +92,6 @@ function differenceOf(first: CampaignResult, second: CampaignResult): string | u
   return name === 'shards' ? 'the number of --shard' : name && `--${name}`;
 }
 
-function badInput(message: string): Refusal {
-  return new Refusal(message, { exitCode: verdictCodes.badInput });
+function badInput(message: string): CliError {
+  return new CliError(message, { exitCode: verdictCodes.badInput });
 }

@@ -10,8 +10,8 @@ import { toHtml } from '../../sim/page/toHtml.js';
 import { toSvg } from '../../sim/page/toSvg.js';
 import type { Run } from '../../sim/run.js';
 import { spaceTime } from '../../sim/spaceTime.js';
-import { inputName, inputText, understood } from '../inputFile.js';
-import { Refusal } from '../refusal.js';
+import { inputName, inputText, parseInput } from '../inputFile.js';
+import { CliError } from '../refusal.js';
 import { runLines, runResult, verdictCode, verdictCodes } from './campaignReport.js';
 import { runFutures } from './runFutures.js';
 
@@ -26,7 +26,7 @@ export interface ReplayOptions extends PageFilesOptions {
 
 export async function replay(file: string, options: ReplayOptions): Promise<void> {
   const text = inputText(file);
-  const testCase = understood(() => parseSchedule(text, inputName(file)));
+  const testCase = parseInput(() => parseSchedule(text, inputName(file)));
   const { until, guards = false } = options;
   await writePageFiles(testCase, `npx raftchart replay ${file}`, options);
   const { run, trace, servers } = playForTrace(testCase, { until, guards });
@@ -67,7 +67,7 @@ export async function writePageFiles(
   const { html, svg, futures: count, until } = options;
   if (count !== undefined && html === undefined) {
     const message = '--futures are shown on the page: name a file for it with --html';
-    throw new Refusal(message, { exitCode: verdictCodes.badInput });
+    throw new CliError(message, { exitCode: verdictCodes.badInput });
   }
   if (html === undefined && svg === undefined) return;
   const film = filmCase(testCase, { until, guards: true });
@@ -83,6 +83,6 @@ function writeOrRefuse(file: string, text: string): void {
     const { code = 'an error' } = error as NodeJS.ErrnoException;
     const reason = { ENOENT: 'there is no such folder', EISDIR: 'it is a folder' }[code] ?? code;
     const message = `${file}: ${reason}; name a file that can be written`;
-    throw new Refusal(message, { exitCode: verdictCodes.badInput, cause: error });
+    throw new CliError(message, { exitCode: verdictCodes.badInput, cause: error });
   }
 }

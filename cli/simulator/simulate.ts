@@ -23,7 +23,7 @@ import type { Film } from '../../sim/page/film.js';
 import type { Futures } from '../../sim/page/futures.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { spaceTime } from '../../sim/spaceTime.js';
-import { inputName, inputText, understood } from '../inputFile.js';
+import { inputName, inputText, parseInput } from '../inputFile.js';
 import { clockSeed } from '../optionValues.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
 import {
@@ -34,7 +34,7 @@ import {
   verdictCode,
   verdictCodes,
 } from './campaignReport.js';
-import { checkCoverage, type Shard, scopeOf } from './campaignScope.js';
+import { type CampaignShard, checkCoverage, scopeOf } from './campaignScope.js';
 import { runFutures } from './runFutures.js';
 
 export interface SimulateOptions {
@@ -47,7 +47,7 @@ export interface SimulateOptions {
   readonly minutes?: number;
   /** A schedule file to run with many seeds, instead of generated schedules. */
   readonly schedule?: string;
-  readonly shard?: Shard;
+  readonly shard?: CampaignShard;
   readonly json?: boolean;
   /** The folder for failure reports. */
   readonly out: string;
@@ -114,7 +114,7 @@ function createCampaign(
 function scheduleOf({ schedule }: SimulateOptions): Schedule<number> | undefined {
   if (schedule === undefined) return undefined;
   const text = inputText(schedule);
-  return understood(() => parseSchedule(text, inputName(schedule))).schedule;
+  return parseInput(() => parseSchedule(text, inputName(schedule))).schedule;
 }
 
 /** Runs the campaign and shows its progress. Ends early at the time limit or on Ctrl-C. */

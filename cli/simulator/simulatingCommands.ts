@@ -19,7 +19,7 @@ import type { MergeOptions } from './merge.js';
 import type { ReplayOptions } from './replay.js';
 import type { SimulateOptions } from './simulate.js';
 
-export function addSimulating(raftchart: Command, actions: Actions): void {
+export function addSimulatorCommands(raftchart: Command, actions: Actions): void {
   addSimulate(raftchart, actions);
   raftchart
     .command('merge <results...>')

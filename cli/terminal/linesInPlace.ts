@@ -1,7 +1,7 @@
 /** Terminal lines that are redrawn in place. */
 
 /** The subset of `process.stdout` that is needed. */
-export interface Output {
+export interface TerminalOutput {
   readonly isTTY?: boolean;
   readonly columns?: number;
   /** Whether colors are supported and enabled. */
@@ -12,10 +12,10 @@ export interface Output {
 const columnsDefault = 80;
 
 export class LinesInPlace {
-  readonly #output: Output;
+  readonly #output: TerminalOutput;
   #drawnLines: readonly string[] = [];
 
-  constructor(output: Output) {
+  constructor(output: TerminalOutput) {
     this.#output = output;
   }
 

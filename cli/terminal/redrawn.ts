@@ -1,21 +1,21 @@
 /** Terminal lines that are redrawn in place after changes, at a limited rate. */
-import { LinesInPlace, type Output } from './linesInPlace.js';
+import { LinesInPlace, type TerminalOutput } from './linesInPlace.js';
 
 const redrawIntervalMs = 250;
 
-export class Redrawn {
+export class ThrottledLines {
   readonly #lines: LinesInPlace;
   readonly #render: (width: number) => readonly string[];
   #timer: NodeJS.Timeout | undefined;
 
   /** `render` returns the lines for a given width. If it returns none, nothing is drawn. */
-  constructor(output: Output, render: (width: number) => readonly string[]) {
+  constructor(output: TerminalOutput, render: (width: number) => readonly string[]) {
     this.#lines = new LinesInPlace(output);
     this.#render = render;
   }
 
   /** Schedules a redraw. */
-  changed(): void {
+  scheduleRedraw(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
       this.#draw();
@@ -23,7 +23,7 @@ export class Redrawn {
   }
 
   /** Prints a permanent line above the redrawn ones. */
-  say(line: string): void {
+  printLine(line: string): void {
     this.#lines.printLine(line);
     this.#draw();
   }

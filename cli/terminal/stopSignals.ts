@@ -20,7 +20,7 @@ export class StopSignals {
     return this.#controller.signal;
   }
 
-  forget(): void {
+  dispose(): void {
     for (const name of signalNames) process.off(name, this.#onSignal);
   }
 }

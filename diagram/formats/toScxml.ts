@@ -3,7 +3,7 @@
  * tags, coverage) goes into the `raftchart` namespace, which other readers ignore. Guards are
  * variables of the ECMAScript data model.
  */
-import { ownEvent } from '../../machines/xstateInternals.js';
+import { parseBuiltInEvent } from '../../machines/xstateInternals.js';
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import { stateLines } from '../descriptions.js';
 import { escapeXml, safeIdentifiers } from '../escaping.js';
@@ -220,11 +220,11 @@ function scxmlEvent(
       return `after.${String(delay).replace(invalidIdCharacters, '_')}.${id}`;
     case 'done':
       if (event === 'done') return `done.state.${id}`;
-      return `done.invoke.${scxmlId(ownEvent(type)!.about)}`;
+      return `done.invoke.${scxmlId(parseBuiltInEvent(type)!.about)}`;
     case 'error':
-      return `error.invoke.${scxmlId(ownEvent(type)!.about)}`;
+      return `error.invoke.${scxmlId(parseBuiltInEvent(type)!.about)}`;
     case 'snapshot':
-      return `snapshot.invoke.${scxmlId(ownEvent(type)!.about)}`;
+      return `snapshot.invoke.${scxmlId(parseBuiltInEvent(type)!.about)}`;
     default:
       return type.replace(/\s/g, '_');
   }

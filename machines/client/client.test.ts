@@ -1,10 +1,15 @@
 /** Tests the session lifecycle of the client statechart. */
 import { describe, expect, it } from 'vitest';
-import { clientStage, done, openedStage, refused } from '../../properties/support/clientStage.js';
+import {
+  clientHarness,
+  done,
+  harnessWithSession,
+  refused,
+} from '../../properties/support/clientStage.js';
 
 describe('a client’s session', () => {
   it('is opened when the first command comes, and not before', () => {
-    const { stepper, query, command, sent } = clientStage();
+    const { stepper, query, command, sent } = clientHarness();
     query();
     expect([stepper.state, sent()]).toEqual(['idle', ['query']]);
     command();
@@ -12,7 +17,7 @@ describe('a client’s session', () => {
   });
 
   it('numbers the queued commands in submission order', () => {
-    const { stepper, command, answer, sent } = clientStage();
+    const { stepper, command, answer, sent } = clientHarness();
     command();
     command();
     answer(0, done(10));
@@ -21,7 +26,7 @@ describe('a client’s session', () => {
   });
 
   it.each(['notDone', 'unknown', 'expired'] as const)('is requested again after *%s*', (type) => {
-    const { command, answer, advance, sent } = clientStage();
+    const { command, answer, advance, sent } = clientHarness();
     command();
     answer(0, refused(type));
     advance(19);
@@ -31,7 +36,7 @@ describe('a client’s session', () => {
   });
 
   it('is requested again on timeout, and the first response wins', () => {
-    const { command, answer, advance, sent, sends } = clientStage({ patienceMs: 100 });
+    const { command, answer, advance, sent, sends } = clientHarness({ patienceMs: 100 });
     command();
     advance(100);
     expect(sends).toHaveLength(2);
@@ -41,7 +46,7 @@ describe('a client’s session', () => {
   });
 
   it('is kept for the next command if the first one has timed out', () => {
-    const { stepper, command, answer, advance, outcomes } = clientStage();
+    const { stepper, command, answer, advance, outcomes } = clientHarness();
     command(50);
     advance(50);
     expect(outcomes).toEqual(['1 notDone timeout']);
@@ -50,7 +55,9 @@ describe('a client’s session', () => {
   });
 
   it('is replaced after a long idle time', () => {
-    const { stepper, command, answer, advance, sent } = openedStage({ sessionUnusedMs: 1_000 });
+    const { stepper, command, answer, advance, sent } = harnessWithSession({
+      sessionUnusedMs: 1_000,
+    });
     advance(1_000);
     command();
     answer(0, done(12));
@@ -61,7 +68,7 @@ describe('a client’s session', () => {
   });
 
   it('is not replaced while a command is in flight', () => {
-    const { command, answer, advance, sent } = openedStage({ sessionUnusedMs: 100 });
+    const { command, answer, advance, sent } = harnessWithSession({ sessionUnusedMs: 100 });
     command(9_999);
     command(9_999);
     answer(1, done(12));
@@ -73,7 +80,7 @@ describe('a client’s session', () => {
 
 describe('an expired session', () => {
   it('ends its in-flight commands as unknown, and never resends them', () => {
-    const { stepper, command, answer, outcomes, advance, sent } = openedStage();
+    const { stepper, command, answer, outcomes, advance, sent } = harnessWithSession();
     command();
     command();
     answer(0, refused('expired'));
@@ -88,7 +95,9 @@ describe('an expired session', () => {
   });
 
   it('is replaced, and queued or rejected commands move to the new session', () => {
-    const { stepper, command, answer, sent, outcomes } = openedStage({ requestsInFlightMax: 2 });
+    const { stepper, command, answer, sent, outcomes } = harnessWithSession({
+      requestsInFlightMax: 2,
+    });
     const [, rejected, waiting] = [command(), command(), command()];
     answer(1, refused('notDone'));
     answer(0, refused('expired'));
@@ -100,7 +109,7 @@ describe('an expired session', () => {
   });
 
   it('does not affect queries', () => {
-    const { command, query, answer, outcomes } = openedStage();
+    const { command, query, answer, outcomes } = harnessWithSession();
     command();
     query();
     answer(0, refused('expired'));
@@ -111,7 +120,7 @@ describe('an expired session', () => {
 
 describe('a query', () => {
   it.each(['notDone', 'unknown', 'expired'] as const)('is retried after *%s*', (type) => {
-    const { query, answer, advance, sent } = clientStage();
+    const { query, answer, advance, sent } = clientHarness();
     query();
     answer(0, refused(type));
     advance(20);
@@ -119,7 +128,7 @@ describe('a query', () => {
   });
 
   it('ends as notDone on timeout or abort', () => {
-    const { query, advance, tell, outcomes } = clientStage();
+    const { query, advance, tell, outcomes } = clientHarness();
     query(50);
     advance(50);
     tell({ type: 'abort', number: query() });
@@ -129,7 +138,10 @@ describe('a query', () => {
 
 describe('a client', () => {
   it('rejects requests beyond its count and byte limits', () => {
-    const { command, query, outcomes } = openedStage({ unansweredMax: 2, unansweredBytesMax: 100 });
+    const { command, query, outcomes } = harnessWithSession({
+      unansweredMax: 2,
+      unansweredBytesMax: 100,
+    });
     command(1_000, new Uint8Array(60));
     command(1_000, new Uint8Array(41));
     command(1_000, new Uint8Array(40));
@@ -138,7 +150,7 @@ describe('a client', () => {
   });
 
   it('accepts requests again after earlier ones complete', () => {
-    const { stepper, command, answer, outcomes } = openedStage({ unansweredBytesMax: 100 });
+    const { stepper, command, answer, outcomes } = harnessWithSession({ unansweredBytesMax: 100 });
     command(1_000, new Uint8Array(100));
     answer(0, done(12));
     command(1_000, new Uint8Array(100));
@@ -147,7 +159,7 @@ describe('a client', () => {
   });
 
   it('fails all requests and closes its session on stop', () => {
-    const { stepper, command, query, tell, outcomes, sent, hasStopped } = openedStage({
+    const { stepper, command, query, tell, outcomes, sent, hasStopped } = harnessWithSession({
       requestsInFlightMax: 1,
     });
     command();
@@ -165,7 +177,7 @@ describe('a client', () => {
   });
 
   it('stops after a timeout if closing the session gets no response', () => {
-    const { stepper, tell, advance } = openedStage({ patienceMs: 100 });
+    const { stepper, tell, advance } = harnessWithSession({ patienceMs: 100 });
     tell({ type: 'stop' });
     advance(99);
     expect(stepper.state).toBe('closing');
@@ -174,7 +186,7 @@ describe('a client', () => {
   });
 
   it('stops immediately if it has no session', () => {
-    const { stepper, command, tell, outcomes, hasStopped, answer } = clientStage();
+    const { stepper, command, tell, outcomes, hasStopped, answer } = clientHarness();
     command();
     tell({ type: 'stop' });
     expect([stepper.state, outcomes, hasStopped()]).toEqual([
@@ -187,7 +199,7 @@ describe('a client', () => {
   });
 
   it('rejects requests after it has stopped', () => {
-    const { command, query, tell, outcomes, sends } = clientStage();
+    const { command, query, tell, outcomes, sends } = clientHarness();
     tell({ type: 'stop' });
     command();
     query();

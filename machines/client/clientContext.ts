@@ -13,14 +13,14 @@ export interface Call {
 }
 
 /** The response to one attempt of a call. */
-export type CallAnswer =
+export type CallResponse =
   | { readonly type: 'done'; readonly index: number; readonly bytes: Uint8Array }
   | { readonly type: 'threw'; readonly message: string }
   | { readonly type: 'notDone' | 'unknown' | 'expired'; readonly reason: string };
 
 /** The final outcome of a request. `notDone`: it never takes effect. `unknown`: it may. */
 export type CallOutcome =
-  | Extract<CallAnswer, { type: 'done' | 'threw' }>
+  | Extract<CallResponse, { type: 'done' | 'threw' }>
   | {
       readonly type: 'notDone' | 'unknown';
       readonly cause: CallFailureCause;
@@ -113,7 +113,7 @@ export type ClientEvent = { readonly atMs: number } & (
       readonly type: 'answered';
       readonly number: number;
       readonly attempt: number;
-      readonly answer: CallAnswer;
+      readonly answer: CallResponse;
     }
   /** The caller cancelled the request. */
   | { readonly type: 'abort'; readonly number: number }

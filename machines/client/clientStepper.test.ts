@@ -3,11 +3,11 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import {
-  clientStage,
+  clientHarness,
   done,
-  type Heard,
   refused,
   type Send,
+  type StepListener,
   threw,
 } from '../../properties/support/clientStage.js';
 import { clientMachine } from './client.js';
@@ -36,7 +36,7 @@ const settings = {
   sessionUnusedMs: 200,
 };
 
-type Stage = ReturnType<typeof clientStage>;
+type Stage = ReturnType<typeof clientHarness>;
 
 /** A random action on the client. Those that submit a request return true. */
 type Action = (stage: Stage) => unknown;
@@ -103,7 +103,7 @@ describe('the client chart under random events', () => {
     const taken = new Set<string>();
     const states = new Set<ClientState>();
     const check = (actions: readonly Action[]) => {
-      const stage = clientStage(settings, recordTransitions(taken));
+      const stage = clientHarness(settings, recordTransitions(taken));
       let submitted = 0;
       for (const action of actions) {
         if (action(stage) === true) submitted++;
@@ -149,7 +149,7 @@ interface MachineInternals {
 }
 
 /** Returns an observer that records the transitions taken. */
-function recordTransitions(taken: Set<string>): Heard {
+function recordTransitions(taken: Set<string>): StepListener {
   const machine = clientMachine as unknown as MachineInternals;
   return (value, context, event, after) => {
     const transitions = machine.getTransitionData(

@@ -12,7 +12,7 @@ import { appendAndReplicate, toEntries } from './leading.js';
 type ChangeMembers = EventOf<'ChangeMembers'>;
 
 /** Returns a one-line reason why the change cannot start now, or undefined if it can. */
-export function objectionToChange(
+export function changeRejectionReason(
   context: ServerContext,
   event: ChangeMembers,
 ): string | undefined {
@@ -40,7 +40,7 @@ export function objectionToChange(
 }
 
 export function mayChange(context: ServerContext, event: ChangeMembers): boolean {
-  return objectionToChange(context, event) === undefined;
+  return changeRejectionReason(context, event) === undefined;
 }
 
 /** Starts a change by appending its first configuration. */

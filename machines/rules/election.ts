@@ -126,7 +126,7 @@ export function isUpToDate(
 }
 
 /** Whether this term's vote is unused or went to this candidate (Figure 2, RequestVote 2). */
-export function isVoteFree(context: ServerContext, event: EventOf<'RequestVoteRequest'>): boolean {
+export function canVoteFor(context: ServerContext, event: EventOf<'RequestVoteRequest'>): boolean {
   if (event.term !== context.currentTerm) return false;
   return context.votedFor === undefined || context.votedFor === event.from;
 }

@@ -17,11 +17,11 @@ import type { Log } from '../log.js';
 import { patchContext } from '../patchContext.js';
 import {
   accepted,
+  initialProgress,
   isCurrentRefusal,
   type Progress,
   patchProgress,
   refused,
-  unknownProgress,
 } from '../progress.js';
 import { quorumValue } from '../quorum.js';
 import { hasLostAcknowledgedEntries } from './lostState.js';
@@ -29,7 +29,7 @@ import { persistEntries, savedIndexPatch } from './persistence.js';
 import { confirmPendingReads } from './reading.js';
 import { heartbeatEffect, resendChunk } from './sending.js';
 import { deferUnneededFollowers, flushDeferredFollowers, sendUnlessDeferred } from './thrift.js';
-import { sendTimeoutNowIfCaughtUp, tellTimeoutNow } from './transfer.js';
+import { sendTimeoutNowIfCaughtUp, timeoutNowEffect } from './transfer.js';
 
 /**
  * Initializes the leader state and appends a no-op, which commits all earlier entries with it
@@ -92,7 +92,7 @@ export function sendHeartbeats(
     leadership = resendChunk(context, leadership, to, atMs, effects);
   }
   leadership = flushDeferredFollowers(context, leadership, effects, atMs);
-  if (leadership.transfer?.isTold) effects.push(tellTimeoutNow(context, leadership.transfer.to));
+  if (leadership.transfer?.isTold) effects.push(timeoutNowEffect(context, leadership.transfer.to));
   effects.push(heartbeatTimer(context));
   leadership = patchLeadership(leadership, { beatMs: atMs, isNoticeDue: false });
   return { patch: { leadership }, effects };
@@ -304,7 +304,7 @@ function progressForMembers(
 ): Leadership['progress'] {
   const others = serversOf(configuration).filter((other) => other !== id);
   return Object.fromEntries(
-    others.map((other) => [other, existing[other] ?? unknownProgress(nextIndex, nowMs)]),
+    others.map((other) => [other, existing[other] ?? initialProgress(nextIndex, nowMs)]),
   );
 }
 

@@ -1,10 +1,10 @@
 /** Tests how a client sends, retries and completes commands. */
 import { describe, expect, it } from 'vitest';
 import {
-  clientStage,
+  clientHarness,
   done,
+  harnessWithSession,
   noBytes,
-  openedStage,
   refused,
   threw,
 } from '../../properties/support/clientStage.js';
@@ -12,7 +12,7 @@ import { openRequestId } from '../client/clientRequests.js';
 
 describe('a command', () => {
   it('completes with its result, or with the state machine’s error', () => {
-    const { command, answer, outcomes } = openedStage();
+    const { command, answer, outcomes } = harnessWithSession();
     command();
     command();
     answer(0, done(12));
@@ -23,7 +23,7 @@ describe('a command', () => {
   it.each(['notDone', 'unknown'] as const)(
     'is retried after *%s*, with the same session and sequence (§8)',
     (type) => {
-      const { command, answer, advance, sent } = openedStage();
+      const { command, answer, advance, sent } = harnessWithSession();
       command();
       answer(0, refused(type));
       expect(sent()).toEqual(['command 10/2 from 2']);
@@ -33,7 +33,7 @@ describe('a command', () => {
   );
 
   it('is retried when an attempt times out', () => {
-    const { command, advance, sent } = openedStage({ patienceMs: 100 });
+    const { command, advance, sent } = harnessWithSession({ patienceMs: 100 });
     command();
     advance(99);
     expect(sent()).toHaveLength(1);
@@ -42,7 +42,7 @@ describe('a command', () => {
   });
 
   it('backs off exponentially, up to a limit', () => {
-    const { command, answer, advance, sends } = openedStage();
+    const { command, answer, advance, sends } = harnessWithSession();
     command(100_000);
     for (const backoffMs of [20, 40, 80, 80, 80]) {
       answer(-1, refused('notDone'));
@@ -55,7 +55,7 @@ describe('a command', () => {
   });
 
   it('accepts the result of an earlier attempt', () => {
-    const { command, answer, advance, outcomes } = openedStage({ patienceMs: 100 });
+    const { command, answer, advance, outcomes } = harnessWithSession({ patienceMs: 100 });
     command();
     advance(100);
     answer(0, done(12));
@@ -64,7 +64,7 @@ describe('a command', () => {
   });
 
   it('ignores the rejection of an earlier attempt', () => {
-    const { command, answer, advance, sends } = openedStage({ patienceMs: 100 });
+    const { command, answer, advance, sends } = harnessWithSession({ patienceMs: 100 });
     command();
     advance(100);
     answer(0, refused('notDone'));
@@ -73,7 +73,7 @@ describe('a command', () => {
   });
 
   it('backs off once if one attempt is rejected twice', () => {
-    const { stepper, command, answer } = openedStage();
+    const { stepper, command, answer } = harnessWithSession();
     command();
     answer(0, refused('unknown'));
     const { inFlight } = stepper.context;
@@ -82,7 +82,7 @@ describe('a command', () => {
   });
 
   it('carries the lowest unacknowledged sequence', () => {
-    const { command, answer, sent } = openedStage();
+    const { command, answer, sent } = harnessWithSession();
     for (let count = 0; count < 3; count++) command();
     answer(1, done(12));
     command();
@@ -92,7 +92,7 @@ describe('a command', () => {
   });
 
   it('is queued if it is 256 beyond the lowest unacknowledged sequence', () => {
-    const { stepper, command, answer, sends, sent } = clientStage();
+    const { stepper, command, answer, sends, sent } = clientHarness();
     for (let count = 0; count < 300; count++) command();
     answer(0, done(10));
     expect(sends).toHaveLength(1 + 256);
@@ -104,7 +104,7 @@ describe('a command', () => {
   });
 
   it('does not overtake queued commands', () => {
-    const { command, answer, sent } = openedStage({ requestsInFlightMax: 1 });
+    const { command, answer, sent } = harnessWithSession({ requestsInFlightMax: 1 });
     command();
     command();
     command();
@@ -114,7 +114,7 @@ describe('a command', () => {
   });
 
   it('times out as notDone if it was never sent', () => {
-    const { stepper, command, advance, outcomes, answer } = clientStage();
+    const { stepper, command, advance, outcomes, answer } = clientHarness();
     command(50);
     command(70);
     advance(60);
@@ -124,7 +124,7 @@ describe('a command', () => {
   });
 
   it('times out as notDone if every attempt was rejected', () => {
-    const { command, answer, advance, outcomes } = openedStage();
+    const { command, answer, advance, outcomes } = harnessWithSession();
     command(50);
     answer(-1, refused('notDone'));
     advance(20);
@@ -137,7 +137,7 @@ describe('a command', () => {
     ['no attempt got a response', []],
     ['an earlier attempt was unknown', ['unknown', 'notDone']],
   ] as const)('times out as unknown if %s', (_, responses) => {
-    const { command, answer, advance, outcomes } = openedStage();
+    const { command, answer, advance, outcomes } = harnessWithSession();
     command(50);
     for (const type of responses) {
       answer(-1, refused(type));
@@ -148,7 +148,7 @@ describe('a command', () => {
   });
 
   it('reports the last rejection when it times out', () => {
-    const { stepper } = clientStage();
+    const { stepper } = clientHarness();
     const askEvent = {
       type: 'ask',
       number: 1,
@@ -169,7 +169,7 @@ describe('a command', () => {
   });
 
   it('reports why the session failed to open when it times out unsent', () => {
-    const { stepper } = clientStage();
+    const { stepper } = clientHarness();
     const askEvent = {
       type: 'ask',
       number: 1,
@@ -190,7 +190,9 @@ describe('a command', () => {
   });
 
   it('frees its window slot on timeout, and ignores a late result', () => {
-    const { command, answer, advance, outcomes, sent } = openedStage({ requestsInFlightMax: 1 });
+    const { command, answer, advance, outcomes, sent } = harnessWithSession({
+      requestsInFlightMax: 1,
+    });
     command(50);
     command();
     advance(50);
@@ -200,7 +202,9 @@ describe('a command', () => {
   });
 
   it('aborts as notDone before it is sent, and as unknown afterwards', () => {
-    const { command, outcomes, tell, answer, sends } = openedStage({ requestsInFlightMax: 1 });
+    const { command, outcomes, tell, answer, sends } = harnessWithSession({
+      requestsInFlightMax: 1,
+    });
     const [sent, unsent, next] = [command(), command(), command()];
     tell({ type: 'abort', number: unsent });
     tell({ type: 'abort', number: sent });

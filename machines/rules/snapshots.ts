@@ -168,7 +168,7 @@ export function installSnapshot(
   const { snapshot } = event;
   const { base } = snapshot;
   const { writeNumber } = context;
-  const isCurrentSnapshot = installation.isAtDisk(context.installation, base);
+  const isCurrentSnapshot = installation.isWritingSnapshot(context.installation, base);
   const patch: { -readonly [K in keyof ServerContext]?: ServerContext[K] } = isCurrentSnapshot
     ? { installation: undefined }
     : {};
@@ -204,7 +204,7 @@ export function abandonInstallation(
   context: ServerContext,
   event: EventOf<'snapshotFailed'>,
 ): RuleResult {
-  const isCurrentSnapshot = installation.isAtDisk(context.installation, event.base);
+  const isCurrentSnapshot = installation.isWritingSnapshot(context.installation, event.base);
   return isCurrentSnapshot ? { patch: { installation: undefined }, effects: [] } : noChange;
 }
 
@@ -218,7 +218,7 @@ function withLeaderContact(context: ServerContext, event: Request, effects: Effe
 
 function installedResponse(context: ServerContext, base: LogBase, awaits: number): Effect[] {
   const { installation: receiving } = context;
-  if (!installation.isAtDisk(receiving, base)) return [];
+  if (!installation.isWritingSnapshot(receiving, base)) return [];
   return [deferredResponse(context, receiving.leaderId, base, receiving.offset, true, awaits)];
 }
 

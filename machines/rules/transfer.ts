@@ -61,11 +61,11 @@ export function sendTimeoutNowIfCaughtUp(
   const transfer = leadership.transfer!;
   const match = leadership.progress[transfer.to]?.matchIndex ?? 0;
   if (transfer.isTold || match < context.log.lastIndex) return leadership;
-  effects.push(tellTimeoutNow(context, transfer.to));
+  effects.push(timeoutNowEffect(context, transfer.to));
   return { ...leadership, transfer: { ...transfer, isTold: true }, hasToldTimeoutNow: true };
 }
 
-export function tellTimeoutNow(context: ServerContext, to: ServerId): Effect {
+export function timeoutNowEffect(context: ServerContext, to: ServerId): Effect {
   const { id, currentTerm: term } = context;
   return send(context, to, { type: 'TimeoutNowRequest', from: id, atMs: 0, term });
 }

@@ -2,7 +2,7 @@
  * Observers that count situations in elections, logs, snapshots, reads and leadership transfers.
  * They are never violated. `required.ts` lists the situations that a campaign must reach.
  */
-import type { Step } from '../../actors/serverActor.js';
+import type { ServerStep } from '../../actors/serverActor.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf } from '../../machines/server.js';
@@ -27,7 +27,7 @@ class LeadershipSightings implements Watch {
   /** The term in which each server campaigns because it received TimeoutNow. */
   readonly #transferTerms = new Map<ServerId, number>();
 
-  step(server: ServerId, { event, before, after, effects }: Step): undefined {
+  step(server: ServerId, { event, before, after, effects }: ServerStep): undefined {
     const previous = before!.context.leadership;
     const { leadership: current, currentTerm, commitIndex, disk } = after.context;
     const { sometimes } = this;
@@ -81,12 +81,12 @@ class LogSightings implements Watch {
   /** The index of the snapshot from which each server restored its state. */
   readonly #restoredFrom = new Map<ServerId, number>();
 
-  started(server: ServerId, { after }: Step): undefined {
+  started(server: ServerId, { after }: ServerStep): undefined {
     this.#installingSince.delete(server);
     this.#restoredFrom.set(server, after.context.snapshot.base.index);
   }
 
-  step(server: ServerId, step: Step): undefined {
+  step(server: ServerId, step: ServerStep): undefined {
     const [previous, current] = [step.before!.context, step.after.context];
     if (current.commitIndex > previous.commitIndex) this.#onCommit(previous, current);
     switch (step.event?.type) {
@@ -154,7 +154,7 @@ class LogSightings implements Watch {
       this.sometimes['the installation of a snapshot began anew']++;
   }
 
-  #onSnapshotStored(server: ServerId, { effects }: Step): undefined {
+  #onSnapshotStored(server: ServerId, { effects }: ServerStep): undefined {
     const restore = effects.find((effect) => effect.type === 'restore');
     if (restore === undefined) return;
     this.#restoredFrom.set(server, restore.base.index);
@@ -196,7 +196,7 @@ class ElectionSightings implements Watch {
    */
   #deposedTerm = 0;
 
-  step(server: ServerId, step: Step): undefined {
+  step(server: ServerId, step: ServerStep): undefined {
     const { event, before, after } = step;
     this.#countRoleChange(server, step);
     switch (event?.type) {
@@ -212,7 +212,7 @@ class ElectionSightings implements Watch {
     }
   }
 
-  #countRoleChange(server: ServerId, { event, before, after }: Step): void {
+  #countRoleChange(server: ServerId, { event, before, after }: ServerStep): void {
     const { sometimes } = this;
     const { currentTerm, leadership } = after.context;
     if (before!.value === after.value) {

@@ -13,7 +13,7 @@ import { job } from '../../services/mapReduce/job/job.js';
 import { mapReduceMutants } from '../../services/mapReduce/mapReduceMutants.fixture.js';
 import { allMutants } from './allMutants.js';
 import { type Mutant, withMutant } from './mutant.js';
-import { changeText } from './textChange.js';
+import { applyTextChange } from './textChange.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -47,7 +47,7 @@ describe('every mutant', () => {
     const failures = failuresOf(({ text = [] }) => {
       for (const file of new Set(text.map((change) => change.file))) {
         const changes = text.filter((change) => change.file === file);
-        changes.reduce(changeText, readFileSync(join(root, file), 'utf8'));
+        changes.reduce(applyTextChange, readFileSync(join(root, file), 'utf8'));
       }
     });
     expect(failures).toEqual([]);

@@ -1,6 +1,6 @@
 /** Mutants of the client guarantees (exactly-once execution, true outcomes) and of the client. */
 
-import { Sessions } from '../../actors/applying/sessions.js';
+import { SessionTable } from '../../actors/applying/sessions.js';
 import { notDone } from '../../actors/outcome.js';
 import { PendingProposals } from '../../actors/pending/pendingProposals.js';
 import type { Mutant } from './mutant.js';
@@ -11,7 +11,7 @@ export const clientMutants: readonly Mutant[] = [
     id: 'B65',
     bug: 'Sessions cache no results, so a retried command is applied again.',
     breaks: ['Exactly Once'],
-    part: { target: Sessions.prototype, method: 'remember', wrap: () => () => {} },
+    part: { target: SessionTable.prototype, method: 'remember', wrap: () => () => {} },
   },
   {
     id: 'B67',

@@ -7,9 +7,9 @@ import type { Case, Found } from '../search/assertLaws.js';
 import { drawn } from '../search/campaign.js';
 import { minimize } from '../search/minimize.js';
 import { type Mutant, withMutant } from './mutant.js';
-import { oneCluster } from './searchSpace.js';
+import { singleClusterSpace } from './searchSpace.js';
 
-export interface HuntOptions {
+export interface MutantSearchOptions {
   readonly seeds: readonly number[];
   /** Maximum number of runs per seed. */
   readonly runsMax: number;
@@ -21,14 +21,14 @@ export interface HuntOptions {
 }
 
 /** A violation found with one seed, and the runs and time that it took. */
-export interface Catch extends Found {
+export interface Detection extends Found {
   readonly runs: number;
   readonly ms: number;
 }
 
-export interface Hunted {
+export interface MutantSearchResult {
   /** The result for each seed. */
-  readonly catches: readonly (Catch | undefined)[];
+  readonly catches: readonly (Detection | undefined)[];
   /** The result of the pinned schedule, which is played only if no seed found a violation. */
   readonly pinned: Found | undefined;
 }
@@ -39,7 +39,7 @@ const exceptionLawName = 'Whole Runs';
 const pinnedSeedCount = 40;
 
 /** Searches with each seed, then plays the pinned schedule if none found a violation. */
-export function hunt(mutant: Mutant, options: HuntOptions): Hunted {
+export function hunt(mutant: Mutant, options: MutantSearchOptions): MutantSearchResult {
   const catches = options.seeds.map((seed) => searchWithSeed(mutant, seed, options));
   const isFound = catches.some((detection) => detection !== undefined);
   if (isFound) return { catches, pinned: undefined };
@@ -49,7 +49,7 @@ export function hunt(mutant: Mutant, options: HuntOptions): Hunted {
 
 /** Plays a case with the mutant active, and returns the violation. An exception counts as one. */
 export function violationWith(mutant: Mutant, testCase: Case): Violation | undefined {
-  const { machine, ground: space = oneCluster } = mutant;
+  const { machine, searchSpace: space = singleClusterSpace } = mutant;
   try {
     return withMutant(mutant, () => space.play(testCase, machine).violations[0]);
   } catch (error) {
@@ -68,9 +68,13 @@ function endTimeOf({ schedule: { forMs, quietMs = 0 } }: Case): number {
   return forMs + quietMs;
 }
 
-function searchWithSeed(mutant: Mutant, seed: number, options: HuntOptions): Catch | undefined {
+function searchWithSeed(
+  mutant: Mutant,
+  seed: number,
+  options: MutantSearchOptions,
+): Detection | undefined {
   const { runsMax, msMax, shrinkRunsMax, nowMs } = options;
-  const { schedules } = mutant.ground ?? oneCluster;
+  const { schedules } = mutant.searchSpace ?? singleClusterSpace;
   const startMs = nowMs();
   for (let number = 0; number < runsMax && nowMs() - startMs < msMax; number++) {
     const testCase = drawn(schedules, seed, number);

@@ -2,7 +2,7 @@
 
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import * as changing from '../../machines/rules/changing.js';
-import { Hands } from '../../sim/network/peerIdentity.js';
+import { PeerVerifier } from '../../sim/network/peerIdentity.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { commandsEvery, faultAt, faultFree } from './baseSchedule.js';
 import { type Mutant, provide } from './mutant.js';
@@ -240,7 +240,7 @@ export const membershipMutants: readonly Mutant[] = [
     bug: 'Peers accept a server that returns with an empty disk under its old id.',
     breaks: ['Leader Completeness', 'Durable Votes', 'State Machine Safety', 'Election Safety'],
     pinned: memberSchedules.B50!,
-    part: { target: Hands.prototype, method: 'accepts', wrap: () => () => true },
+    part: { target: PeerVerifier.prototype, method: 'accepts', wrap: () => () => true },
   },
   {
     id: 'members-last-entry',

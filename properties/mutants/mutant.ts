@@ -20,7 +20,7 @@ export interface Mutant {
   readonly machine?: typeof server;
   readonly part?: MethodReplacement;
   /** The kind of runs to search, if not runs of a single cluster. */
-  readonly ground?: SearchSpace;
+  readonly searchSpace?: SearchSpace;
   /** A hand-written schedule, for a bug that random search hits too rarely. */
   readonly pinned?: Schedule<number>;
   /** A test file that fails with this bug. Required if `breaks` is empty. */

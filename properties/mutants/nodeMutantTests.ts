@@ -3,7 +3,7 @@
  * an environment variable holds as JSON.
  */
 import process from 'node:process';
-import { changeText, type TextChange } from './textChange.js';
+import { applyTextChange, type TextChange } from './textChange.js';
 
 /** The name of that environment variable. */
 export const mutantVariable = 'RAFTCHART_MUTANT';
@@ -17,7 +17,7 @@ const mutantTests = {
       enforce: 'pre',
       transform(source: string, id: string): string | undefined {
         const fileChanges = changes.filter(({ file }) => id.split('?')[0]!.endsWith(`/${file}`));
-        return fileChanges.length === 0 ? undefined : fileChanges.reduce(changeText, source);
+        return fileChanges.length === 0 ? undefined : fileChanges.reduce(applyTextChange, source);
       },
     },
   ],

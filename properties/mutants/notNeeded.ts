@@ -10,7 +10,7 @@ const followerAdoptsTerm =
   'the last transition leads to the follower, which adopts the term when it rereads the event';
 
 /** The redundant parts by role, each with the reason. They stay in the charts for readability. */
-export const notNeeded: Readonly<Record<Role, Readonly<Record<string, string>>>> = {
+export const redundantParts: Readonly<Record<Role, Readonly<Record<string, string>>>> = {
   follower: {},
   preCandidate: {
     'PreVoteResponse line 3 (else ignore)': ignored,

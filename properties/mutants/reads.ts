@@ -1,6 +1,6 @@
 /** Mutants of linearizable reads and leases. Each allows a stale read. */
 import { ReadQueue } from '../../actors/pending/readQueue.js';
-import type { EventOf, Outcome, ServerContext } from '../../machines/context.js';
+import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
 import { rule } from '../../machines/rule.js';
 import * as leading from '../../machines/rules/leading.js';
 import * as reading from '../../machines/rules/reading.js';
@@ -182,7 +182,7 @@ export const readMutants: readonly Mutant[] = [
 
 type ReadRequest = EventOf<'ReadRequest'>;
 
-function readWithoutNoOp(context: ServerContext, event: ReadRequest): Outcome {
+function readWithoutNoOp(context: ServerContext, event: ReadRequest): RuleResult {
   const leadership = context.leadership!;
   const withoutNoOp = { ...context, leadership: { ...leadership, noOpIndex: 0 } };
   const { patch, effects } = reading.startReadRound(withoutNoOp, event);
@@ -193,7 +193,7 @@ function readWithoutNoOp(context: ServerContext, event: ReadRequest): Outcome {
 function leaseFromReceipt(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
-): Outcome {
+): RuleResult {
   return leading.recordMatch(context, { ...event, sentMs: event.atMs });
 }
 

@@ -1,5 +1,5 @@
 /** Mutants of replication and commitment (§5.3, §5.4.2). */
-import type { EventOf, Outcome, ServerContext } from '../../machines/context.js';
+import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
 import type { Effect } from '../../machines/effects.js';
 import { quorumValue } from '../../machines/quorum.js';
 import { rule } from '../../machines/rule.js';
@@ -215,7 +215,10 @@ export const replicationMutants: readonly Mutant[] = [
   },
 ];
 
-function commitAnyTerm(context: ServerContext, event: EventOf<'AppendEntriesResponse'>): Outcome {
+function commitAnyTerm(
+  context: ServerContext,
+  event: EventOf<'AppendEntriesResponse'>,
+): RuleResult {
   const outcome = leading.recordMatch(context, event);
   const { leadership = context.leadership!, commitIndex = context.commitIndex } = outcome.patch;
   const quorumIndex = quorumValue(context.configuration.voters, (id) =>
@@ -229,8 +232,8 @@ function commitAnyTerm(context: ServerContext, event: EventOf<'AppendEntriesResp
   };
 }
 
-function countingItself<E>(step: (context: ServerContext, event: E) => Outcome) {
-  return (context: ServerContext, event: E): Outcome => {
+function countingItself<E>(step: (context: ServerContext, event: E) => RuleResult) {
+  return (context: ServerContext, event: E): RuleResult => {
     const { patch, effects } = step(context, event);
     const leadership = { ...patch.leadership!, durableIndex: patch.log!.lastIndex };
     return { patch: { ...patch, leadership }, effects };
@@ -239,13 +242,13 @@ function countingItself<E>(step: (context: ServerContext, event: E) => Outcome) 
 
 type AppendEntries = EventOf<'AppendEntriesRequest'>;
 
-function adoptAnyCommit(context: ServerContext, event: AppendEntries): Outcome {
+function adoptAnyCommit(context: ServerContext, event: AppendEntries): RuleResult {
   const { patch, effects } = following.acceptEntries(context, event);
   const matchIndex = event.prevLogIndex + event.entries.length;
   return { patch: { ...patch, commitIndex: Math.min(event.leaderCommit, matchIndex) }, effects };
 }
 
-function truncateAlways(context: ServerContext, event: AppendEntries): Outcome {
+function truncateAlways(context: ServerContext, event: AppendEntries): RuleResult {
   const { log } = context;
   const isInside = event.prevLogIndex >= log.base.index && event.prevLogIndex < log.lastIndex;
   const shouldTruncate = isInside && event.entries.length > 0;

@@ -16,7 +16,7 @@ export interface SearchSpace {
 }
 
 /** The default search space: a single cluster. */
-export const oneCluster: SearchSpace = {
+export const singleClusterSpace: SearchSpace = {
   schedules: schedules(),
   play: (testCase, machine) => play(testCase, { machine }),
 };

@@ -1,5 +1,5 @@
 /** Mutants of snapshots (§7): taking one, sending it in chunks, and starting from one. */
-import type { EventOf, Outcome, ServerContext } from '../../machines/context.js';
+import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
 import { Log } from '../../machines/log.js';
 import { rule } from '../../machines/rule.js';
 import * as snapshots from '../../machines/rules/snapshots.js';
@@ -167,7 +167,7 @@ export const snapshotMutants: readonly Mutant[] = [
 
 type SnapshotStoredEvent = EventOf<'snapshotStored'>;
 
-function keepSuffix(context: ServerContext, event: SnapshotStoredEvent): Outcome {
+function keepSuffix(context: ServerContext, event: SnapshotStoredEvent): RuleResult {
   const outcome = snapshots.installSnapshot(context, event);
   const { base } = event.snapshot;
   if (outcome.patch.log === undefined || context.log.lastIndex <= base.index) return outcome;
@@ -175,6 +175,6 @@ function keepSuffix(context: ServerContext, event: SnapshotStoredEvent): Outcome
   return { ...outcome, patch: { ...outcome.patch, log: Log.empty(base).append(suffix) } };
 }
 
-function installAnyway(context: ServerContext, event: SnapshotStoredEvent): Outcome {
+function installAnyway(context: ServerContext, event: SnapshotStoredEvent): RuleResult {
   return snapshots.installSnapshot({ ...context, commitIndex: 0 }, event);
 }

@@ -12,7 +12,7 @@ export interface TextChange {
 }
 
 /** Applies a change to `text`. Throws a RangeError unless `find` occurs exactly once. */
-export function changeText(text: string, { file, find, replace }: TextChange): string {
+export function applyTextChange(text: string, { file, find, replace }: TextChange): string {
   const matches = [...text.matchAll(patternOf(find))];
   const [match] = matches;
   if (match === undefined || matches.length > 1) {

@@ -2,8 +2,8 @@
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../../sim/schedule.js';
 import type { ListStep } from '../../sim/transactions/transaction.js';
-import { moveOrder } from '../shards/playShards.js';
-import type { TransactionWish } from '../transactions/transactionAskers.js';
+import { moveCommand } from '../shards/playShards.js';
+import type { TransactionRequest } from '../transactions/transactionAskers.js';
 import type { Mutant } from './mutant.js';
 import { transactionSpace } from './searchSpace.js';
 import type { TextChange } from './textChange.js';
@@ -29,7 +29,7 @@ const readsWhileLocked: GroupsSchedule = {
     ...[
       { first: 3, last: 5, to: 'north' },
       { first: 6, last: 7, to: 'west' },
-    ].map((move) => ({ at: 500, client: 8, group: 'east', command: moveOrder(move) })),
+    ].map((move) => ({ at: 500, client: 8, group: 'east', command: moveCommand(move) })),
     ...startTimes.flatMap((at, number) => {
       const steps = keys.map(
         (key): ListStep => ({ type: 'append', key, value: `${number}.${key}` }),
@@ -38,9 +38,9 @@ const readsWhileLocked: GroupsSchedule = {
       const readers = Array.from({ length: 30 }, (__, reader) => ({
         at: at + 2 * reader,
         client: 1 + (reader % 5),
-        command: { steps: reads } satisfies TransactionWish,
+        command: { steps: reads } satisfies TransactionRequest,
       }));
-      return [{ at, client: 0, command: { steps } satisfies TransactionWish }, ...readers];
+      return [{ at, client: 0, command: { steps } satisfies TransactionRequest }, ...readers];
     }),
   ],
 };
@@ -61,7 +61,7 @@ function mutant(
   breaks: readonly string[],
   ...text: readonly TextChange[]
 ): Mutant {
-  return { id: `transactions-${id}`, bug, breaks, text, ground: transactionSpace, unitTest };
+  return { id: `transactions-${id}`, bug, breaks, text, searchSpace: transactionSpace, unitTest };
 }
 
 /** A mutant that the exhaustive test cannot detect, because it needs time or more groups. */

@@ -1,5 +1,5 @@
 /** Mutants of leadership transfer (thesis §3.10). */
-import type { Outcome, ServerContext } from '../../machines/context.js';
+import type { RuleResult, ServerContext } from '../../machines/context.js';
 import { rule } from '../../machines/rule.js';
 import * as transfer from '../../machines/rules/transfer.js';
 import { type Mutant, provide } from './mutant.js';
@@ -78,8 +78,8 @@ export const transferMutants: readonly Mutant[] = [
 function sendTimeoutNowEarly(
   context: ServerContext,
   event: Parameters<typeof transfer.startTransfer>[1],
-): Outcome {
+): RuleResult {
   const { patch, effects } = transfer.startTransfer(context, event);
   const { to, isTold } = patch.leadership!.transfer!;
-  return { patch, effects: isTold ? effects : [transfer.tellTimeoutNow(context, to)] };
+  return { patch, effects: isTold ? effects : [transfer.timeoutNowEffect(context, to)] };
 }

@@ -1,5 +1,5 @@
 /** Mutants of elections and votes (§5.2, §5.4.1, thesis §4.2.3 and §9.6). */
-import type { EventOf, Outcome, ServerContext } from '../../machines/context.js';
+import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
 import { rule } from '../../machines/rule.js';
 import * as election from '../../machines/rules/election.js';
 import { type Mutant, provide } from './mutant.js';
@@ -98,7 +98,7 @@ export const voteMutants: readonly Mutant[] = [
     machine: provide({
       guards: {
         mayGrantVote: ({ context, event }: VoteArguments) =>
-          election.isVoteFree(context, event) && isLonger(context, event),
+          election.canVoteFor(context, event) && isLonger(context, event),
         mayGrantPreVote: ({ context, event }: VoteArguments) =>
           event.term > context.currentTerm && isLonger(context, event),
       },
@@ -220,7 +220,10 @@ interface VoteArguments {
   readonly event: EventOf<'RequestVoteRequest'>;
 }
 
-function grantVoteUnsaved(context: ServerContext, event: EventOf<'RequestVoteRequest'>): Outcome {
+function grantVoteUnsaved(
+  context: ServerContext,
+  event: EventOf<'RequestVoteRequest'>,
+): RuleResult {
   const { patch, effects } = election.grantVote(context, event);
   return { patch, effects: effects.map((e) => (e.type === 'send' ? { ...e, awaits: 0 } : e)) };
 }
@@ -230,6 +233,9 @@ function isLonger({ log }: ServerContext, event: EventOf<'RequestVoteRequest'>):
   return event.lastLogTerm >= log.lastTerm;
 }
 
-function countAnyVote(context: ServerContext, { from }: EventOf<'RequestVoteResponse'>): Outcome {
+function countAnyVote(
+  context: ServerContext,
+  { from }: EventOf<'RequestVoteResponse'>,
+): RuleResult {
   return { patch: { votesGranted: [...context.votesGranted, from] }, effects: [] };
 }

@@ -6,17 +6,17 @@
 import * as fc from 'fast-check';
 import type { Target } from '../../sim/faults/fault.js';
 import type { LoadItem } from '../../sim/schedule.js';
-import type { Sketch } from './faultSketches.js';
+import type { FaultSketch } from './faultSketches.js';
 
 export interface FaultChain<C> {
-  readonly links: readonly Sketch[];
+  readonly links: readonly FaultSketch[];
   /** The client requests during the chain. */
   readonly load: readonly LoadItem<C>[];
 }
 
 /** One fault of a chain and its load, before its start time is known. */
 interface ChainLink<C> {
-  readonly sketch: Omit<Sketch, 'at' | 'dur' | 'when'>;
+  readonly sketch: Omit<FaultSketch, 'at' | 'dur' | 'when'>;
   readonly dur: number;
   /** Whether `gapMs` counts from the beginning or the end of the previous link. */
   readonly follows: 'beginning' | 'end';
@@ -80,7 +80,7 @@ function arbitraryLink<C>(
 }
 
 function placeInTime<C>(beginMs: number, links: readonly ChainLink<C>[]): FaultChain<C> {
-  const sketches: Sketch[] = [];
+  const sketches: FaultSketch[] = [];
   const load: LoadItem<C>[] = [];
   let [at, end] = [beginMs, beginMs];
   for (const { sketch, dur, follows, gapMs, commands, client, everyMs, reads } of links) {

@@ -4,7 +4,7 @@
  */
 import * as fc from 'fast-check';
 import type { MessageType } from '../../machines/messages.js';
-import { type Deed, deeds, isDeed } from '../../sim/faults/deeds.js';
+import { type Deed, isTrigger, triggerDescriptions } from '../../sim/faults/deeds.js';
 import {
   type Fault,
   type FaultKind,
@@ -31,7 +31,7 @@ export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
 export type SketchedKind = Exclude<FaultKind, 'change' | 'rejoin'>;
 
 /** Random parameters for a fault whose kind is not yet known. `kind` indexes the run's kinds. */
-export interface Sketch {
+export interface FaultSketch {
   readonly at: number;
   readonly dur: number;
   readonly kind: number;
@@ -42,7 +42,7 @@ export interface Sketch {
   readonly ms: number;
 }
 
-export function sketch(forMs: number): fc.Arbitrary<Sketch> {
+export function arbitrarySketch(forMs: number): fc.Arbitrary<FaultSketch> {
   return fc.record({
     at: arbitraryTime(forMs),
     dur: fc.oneof(fc.integer({ min: 1, max: 60 }), fc.integer({ min: 60, max: 600 })),
@@ -69,7 +69,7 @@ export function arbitraryTarget(): fc.Arbitrary<Target> {
 }
 
 function arbitraryTrigger(): fc.Arbitrary<Deed> {
-  const triggers = Object.keys(deeds) as Deed[];
+  const triggers = Object.keys(triggerDescriptions) as Deed[];
   return fc.oneof(
     fc.constantFrom(...(['elected', 'committer', 'voter'] as const)),
     fc.constantFrom(...triggers),
@@ -80,17 +80,17 @@ function arbitraryTrigger(): fc.Arbitrary<Deed> {
 const replayDelayMaxMs = 2_000;
 
 export function faultWindow(
-  { at, dur, when, ...rest }: Sketch,
+  { at, dur, when, ...rest }: FaultSketch,
   kinds: readonly SketchedKind[],
 ): FaultWindow {
   const fault = faultOf(kinds[rest.kind % kinds.length]!, rest);
-  const hasTrigger = when !== null && !isDeed(targetOf(fault));
+  const hasTrigger = when !== null && !isTrigger(targetOf(fault));
   return { at, ...(hasTrigger && { when }), dur, fault };
 }
 
 export function faultOf(
   kind: SketchedKind,
-  parameters: Omit<Sketch, 'at' | 'dur' | 'when' | 'kind'>,
+  parameters: Omit<FaultSketch, 'at' | 'dur' | 'when' | 'kind'>,
 ): Fault {
   const { server, side, percent, ms } = parameters;
   const everyMs = 1 + (ms % 20);

@@ -8,17 +8,17 @@ import type { WalLimits } from '../../actors/store/wal/walLimits.js';
 import type { ClientSettings } from '../../machines/client/clientContext.js';
 import type { Settings } from '../../machines/settings.js';
 import type { Fault, FaultKind, FaultWindow } from '../../sim/faults/fault.js';
-import { faults as faultRules, survivable } from '../../sim/faults/faults.js';
+import { faultRules, survivableKinds } from '../../sim/faults/faults.js';
 import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
 import { lastingMs, quietMsOf } from '../laws/quietTime.js';
 import { arbitraryChain, type FaultChain } from './faultChains.js';
 import {
+  arbitrarySketch,
   arbitraryTime,
+  type FaultSketch,
   faultOf,
   faultWindow,
-  type Sketch,
   type SketchedKind,
-  sketch,
 } from './faultSketches.js';
 import { arbitraryTemplate, forMsDefault, scheduleFromTemplate } from './faultTemplates.js';
 import { isSketched, withMemberChanges } from './memberChanges.js';
@@ -52,11 +52,11 @@ export function always<C>(schedule: Schedule<C>): Schedules<C> {
 }
 
 /** The default fault kinds: those under which every invariant must hold. */
-export const faultKinds: readonly FaultKind[] = survivable;
+export const faultKinds: readonly FaultKind[] = survivableKinds;
 
 /** Kinds that destroy durable state. Most runs have none, so that a quorum survives to the end. */
 const destructiveKinds: ReadonlySet<FaultKind> = new Set(
-  faultKinds.filter((kind) => faultRules[kind].ruins !== undefined),
+  faultKinds.filter((kind) => faultRules[kind].destroysStateOf !== undefined),
 );
 
 /** Cluster sizes, weighted toward those used in practice. */
@@ -113,7 +113,7 @@ function arbitraryKinds(all: readonly FaultKind[]): fc.Arbitrary<readonly Sketch
 /** The random parts of a run, before its sketches are turned into faults. */
 interface Draft<C> {
   readonly kinds: readonly SketchedKind[];
-  readonly windows: readonly Sketch[];
+  readonly windows: readonly FaultSketch[];
   readonly chains: readonly FaultChain<C>[];
   readonly load: readonly LoadItem<C>[];
   readonly lasting: Fault | null;
@@ -211,7 +211,7 @@ function faultsAndLoad<C>(options: ScheduleOptions<C>, forMs: number) {
   const chain = arbitraryChain(forMs, command, query);
   const recordOf = (windows: number, chains: fc.Arbitrary<FaultChain<C>[]>, load: number) =>
     fc.record({
-      windows: fc.array(sketch(forMs), { maxLength: windows, size: 'max' }),
+      windows: fc.array(arbitrarySketch(forMs), { maxLength: windows, size: 'max' }),
       chains,
       load: fc.array(clientRequest(forMs, command, query), { maxLength: load, size: 'max' }),
     });

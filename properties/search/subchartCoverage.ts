@@ -3,7 +3,7 @@
  * installation. A server stores their states as plain data and steps them with plain functions, so
  * the transition is inferred by comparing the context before and after each step.
  */
-import type { Step } from '../../actors/serverActor.js';
+import type { ServerStep } from '../../actors/serverActor.js';
 import { changeMachine, changeState } from '../../machines/change.js';
 import type { Configuration } from '../../machines/configuration.js';
 import type { ServerContext } from '../../machines/context.js';
@@ -17,7 +17,7 @@ export function subchartCoverage(counter: TransitionCounter): Law {
   counter.expect(changeMachine);
   counter.expect(progressMachine);
   counter.expect(installationMachine);
-  const step = (_server: string, { event, before, after }: Step): undefined => {
+  const step = (_server: string, { event, before, after }: ServerStep): undefined => {
     const [previous, current] = [before!.context, after.context];
     if (previous.installation !== current.installation) {
       const state = previous.installation?.state ?? 'idle';

@@ -1,7 +1,7 @@
 /** Tests of transition coverage. */
 import { describe, expect, it } from 'vitest';
 import { createActor, setup } from 'xstate';
-import { progressMachine, unknownProgress } from '../../machines/progress.js';
+import { initialProgress, progressMachine } from '../../machines/progress.js';
 import { server } from '../../machines/server.js';
 import { ScriptedDiskRun } from '../support/scriptedDiskRun.js';
 import { play, search } from './assertLaws.js';
@@ -125,7 +125,7 @@ describe('the subcharts of a server', () => {
   it('are counted by comparing the context before and after a step', () => {
     const counter = new TransitionCounter();
     const run = new ScriptedDiskRun(subchartCoverage(counter));
-    const probing = unknownProgress(2, 0);
+    const probing = initialProgress(2, 0);
     const leading = (progress: object) => ({ leadership: { progress } as never });
     run.steps('a', leading({ b: probing }));
     run.steps('a', leading({ b: { ...probing, isProbed: true } }));

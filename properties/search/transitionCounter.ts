@@ -4,8 +4,8 @@
  * instrumented copy of the machine, so the original is unaffected.
  */
 import type { AnyActorScope, AnyStateMachine, AnyTransitionDefinition } from 'xstate';
-import type { LineListener } from '../../machines/ruleTable.js';
-import { onLinesTaken } from '../../machines/xstateInternals.js';
+import type { TransitionListener } from '../../machines/ruleTable.js';
+import { onTransitionsTaken } from '../../machines/xstateInternals.js';
 
 type StateNode = AnyStateMachine['root'];
 type TransitionNames = ReadonlyMap<AnyTransitionDefinition, string>;
@@ -38,13 +38,13 @@ export class TransitionCounter {
       for (const transition of taken) this.take(names.get(transition)!);
     };
     const systems = new WeakSet<object>();
-    const overrides: Partial<AnyStateMachine> & LineListener = {
-      lineTaken: (transition) => record([transition as AnyTransitionDefinition]),
+    const overrides: Partial<AnyStateMachine> & TransitionListener = {
+      onTransition: (transition) => record([transition as AnyTransitionDefinition]),
       // Eventless transitions are reported only by XState's inspection events.
       getInitialSnapshot(this: AnyStateMachine, scope: AnyActorScope, input) {
         if (!systems.has(scope.system)) {
           systems.add(scope.system);
-          onLinesTaken(scope, record);
+          onTransitionsTaken(scope, record);
         }
         return machine.getInitialSnapshot.call(this, scope, input);
       },

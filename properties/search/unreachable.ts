@@ -3,7 +3,7 @@
  * the reasons lie outside them: in other servers, the actor or the simulated network. An invariant
  * checks these reasons at every step.
  */
-import type { Step } from '../../actors/serverActor.js';
+import type { ServerStep } from '../../actors/serverActor.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Law, Watch } from '../../sim/law.js';
 import type { Transitions } from './transitionCounter.js';
@@ -46,7 +46,7 @@ class UnreachableLinesWatch implements Watch {
     this.#damagedServers.add(server);
   }
 
-  step(server: ServerId, { event, before }: Step): string | undefined {
+  step(server: ServerId, { event, before }: ServerStep): string | undefined {
     const { currentTerm, leadership } = before!.context;
     switch (event?.type) {
       case 'TimeoutNowRequest':

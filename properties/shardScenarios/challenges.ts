@@ -1,7 +1,7 @@
 /**
  * The challenge tests of the MIT labs: moved data is deleted, and failed groups block no others.
  */
-import { electionMs } from '../../sim/scenarios/lab/lab.js';
+import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys, slotOf } from './lab/evenKeys.js';
 import { ExpectedValues } from './lab/expectedValues.js';
@@ -28,18 +28,18 @@ export const deleteChallenge: ShardScenario = {
       lab.plan.join(1);
       lab.plan.leave(0);
       lab.plan.join(2);
-      lab.sleep(3 * electionMs);
+      lab.sleep(3 * labElectionTimeoutMs);
       checkFirstKeys();
       lab.plan.leave(1);
       lab.plan.join(0);
       lab.plan.leave(2);
-      lab.sleep(3 * electionMs);
+      lab.sleep(3 * labElectionTimeoutMs);
       checkFirstKeys();
     }
     lab.plan.join(1);
     lab.plan.join(2);
     for (let round = 0; round < 3; round++) {
-      lab.sleep(electionMs);
+      lab.sleep(labElectionTimeoutMs);
       checkFirstKeys();
     }
     const bytes = lab.raftStateBytes + lab.snapshotBytes;
@@ -62,12 +62,12 @@ export const unaffectedChallenge: ShardScenario = {
     const texts = new ExpectedValues(lab, clerks, evenKeys(10));
     texts.write(5);
     lab.plan.join(1);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     const owned = ownedBy(lab, texts, 1);
     assertThat(owned.length === 5, `the second group has ${owned.length} of 10 keys`);
     lab.crash(0);
     lab.plan.leave(0);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     for (const key of owned) {
       texts.check(key);
       texts.write(5, key);
@@ -85,7 +85,7 @@ export const partialChallenge: ShardScenario = {
   unreliable: true,
   run(lab) {
     lab.plan.join(0, 1, 2);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     const clerks = new ShardClerks(lab);
     const texts = new ExpectedValues(lab, clerks, evenKeys(10));
     texts.write(5);
@@ -93,7 +93,7 @@ export const partialChallenge: ShardScenario = {
     assertThat(owned.length >= 6, `two groups of three have ${owned.length} of 10 keys`);
     lab.crash(0);
     lab.plan.leave(0, 2);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     const clerk = clerks.pinnedClerk(1);
     for (const key of owned) {
       lab.finish(texts.checking(key, clerk));

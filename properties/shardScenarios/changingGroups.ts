@@ -1,5 +1,5 @@
 /** Scenarios in which groups join and leave sequentially (rows S3 to S5, and S9). */
-import { electionMs } from '../../sim/scenarios/lab/lab.js';
+import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
 import { ExpectedValues } from './lab/expectedValues.js';
 import { ShardClerks } from './lab/shardClerks.js';
@@ -24,7 +24,7 @@ export const joinLeave: ShardScenario = {
     texts.append(5);
     lab.plan.leave(0);
     texts.append(5);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     lab.plan.settle();
     lab.checkSnapshots(false);
     lab.crash(0);
@@ -51,9 +51,9 @@ export const snapshotsAfterMoves: ShardScenario = {
     lab.plan.leave(1);
     lab.plan.join(0);
     texts.append(20);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     texts.check();
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     for (const group of lab.groups) group.checkRaftState(raftStateBytesMax);
     lab.checkSnapshots(true);
     lab.crash(0, 1, 2);
@@ -88,7 +88,7 @@ export const missChange: ShardScenario = {
     }
     restartOne(lab, 0);
     texts.append(20);
-    lab.sleep(2 * electionMs);
+    lab.sleep(2 * labElectionTimeoutMs);
     crashOne(lab, 1);
     lab.plan.join(0);
     lab.plan.leave(2);

@@ -1,5 +1,5 @@
 /** Scenarios in which groups join, leave and fail under load (rows S6 to S8, S10 and S11). */
-import { electionMs } from '../../sim/scenarios/lab/lab.js';
+import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
 import { ExpectedValues } from './lab/expectedValues.js';
 import { ShardClerks } from './lab/shardClerks.js';
@@ -47,7 +47,7 @@ export const concurrentChanges1 = appendScenario(
       lab.plan.leave(1);
       lab.sleep(500);
       lab.plan.join(1);
-      lab.sleep(electionMs);
+      lab.sleep(labElectionTimeoutMs);
     },
   },
 );
@@ -62,19 +62,19 @@ export const concurrentChanges2 = appendScenario(
     change(lab) {
       lab.plan.leave(0);
       lab.plan.leave(2);
-      lab.sleep(3 * electionMs);
+      lab.sleep(3 * labElectionTimeoutMs);
       lab.plan.join(0);
       lab.plan.join(2);
       lab.plan.leave(1);
-      lab.sleep(3 * electionMs);
+      lab.sleep(3 * labElectionTimeoutMs);
       lab.plan.join(1);
       lab.plan.leave(0);
       lab.plan.leave(2);
-      lab.sleep(3 * electionMs);
+      lab.sleep(3 * labElectionTimeoutMs);
       lab.crash(1, 2);
-      lab.sleep(electionMs);
+      lab.sleep(labElectionTimeoutMs);
       lab.restart(1, 2);
-      lab.sleep(2 * electionMs);
+      lab.sleep(2 * labElectionTimeoutMs);
     },
   },
 );
@@ -103,7 +103,7 @@ export const concurrentChanges3 = appendScenario(
         lab.plan.leave(2);
         randomPause();
       }
-      lab.sleep(2 * electionMs);
+      lab.sleep(2 * labElectionTimeoutMs);
     },
   },
 );
@@ -166,5 +166,5 @@ function changeOften(lab: ShardLab): void {
   lab.sleep(500);
   lab.plan.join(1);
   lab.plan.join(0);
-  lab.sleep(2 * electionMs);
+  lab.sleep(2 * labElectionTimeoutMs);
 }

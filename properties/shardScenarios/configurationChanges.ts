@@ -1,6 +1,6 @@
 /** Scenarios for the shard controller alone (rows C1 to C10). */
 import type { ShardConfiguration, ShardGroups } from '../../services/shards/shardConfiguration.js';
-import { ownerOf, shardsOfEach } from '../../services/shards/shardRanges.js';
+import { countShardsByGroup, ownerOf } from '../../services/shards/shardRanges.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import { groupAddresses, groupName } from './lab/groupNames.js';
@@ -233,7 +233,7 @@ function checkEven({ groups, ranges }: ShardConfiguration): void {
   const names = Object.keys(groups);
   if (names.length === 0)
     return assertThat(ranges.length === 0, 'shards are assigned without any group');
-  const counts = shardsOfEach(ranges);
+  const counts = countShardsByGroup(ranges);
   const owned = names.map((name) => counts.get(name) ?? 0);
   const isEven = Math.max(...owned) - Math.min(...owned) <= 1;
   const unknownOwners = ranges.filter(({ group }) => !names.includes(group));

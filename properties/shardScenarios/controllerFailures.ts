@@ -1,5 +1,5 @@
 /** Scenarios in which the controller fails or is partitioned during a change (rows 5B1 to 5C7). */
-import { electionMs } from '../../sim/scenarios/lab/lab.js';
+import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import { groupAddresses, groupName } from './lab/groupNames.js';
@@ -74,7 +74,7 @@ export const partitionControllerJoin: ShardScenario = {
     lab.controller.mustStart(oldLeader, staleCommand);
     lab.plan.leave(1);
     lab.controller.connect(oldLeader);
-    lab.sleep(2 * electionMs);
+    lab.sleep(2 * labElectionTimeoutMs);
     lab.plan.refresh();
     const { latest } = lab.plan;
     assertThat(

@@ -1,5 +1,5 @@
 /** Scenarios for a store with sixty keys over one or many groups (rows 5A1 to 5A14). */
-import { electionMs } from '../../sim/scenarios/lab/lab.js';
+import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import { slotOf } from './lab/evenKeys.js';
@@ -84,7 +84,7 @@ export const deleteBasic: ShardScenario = {
     lab.plan.join(1);
     lab.plan.settle();
     texts.check();
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     const after = lab.snapshotBytes;
     assertThat(after <= before + 10_000, `snapshots had ${before} bytes, and have ${after}`);
     clerks.history.check();
@@ -128,7 +128,7 @@ export const shutdown: ShardScenario = {
     joinAll(lab, [1, 2]);
     texts.append(5);
     lab.crash(0, 1, 2);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     lab.restart(0, 1, 2);
     texts.check();
     clerks.history.check();

@@ -6,11 +6,11 @@ import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import type { Fault } from '../../sim/faults/fault.js';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
-import { nobodyHoldsForEver } from '../laws/shards/nobodyHoldsForEver.js';
+import { movesFinish } from '../laws/shards/nobodyHoldsForEver.js';
 import { campaign } from '../search/campaign.js';
 import { sampleOf, triesAll } from '../support/extent.js';
 import {
-  moveOrder,
+  moveCommand,
   playShards,
   type ShardsCase,
   shardDirections,
@@ -64,7 +64,7 @@ describe('one move', () => {
   const schedule: GroupsSchedule = {
     ...benignGroups(['west', 'east'], 3, 1_200),
     quietMs: 4_000,
-    load: [...adds, { at: beginMs, client: 9, group: 'west', command: moveOrder(move) }],
+    load: [...adds, { at: beginMs, client: 9, group: 'west', command: moveCommand(move) }],
   };
 
   /**
@@ -72,7 +72,7 @@ describe('one move', () => {
    * applies one of the move's entries, and the event times just before them.
    */
   function momentsOf(seed: number) {
-    const watch = nobodyHoldsForEver(shardView).watch();
+    const watch = movesFinish(shardView).watch();
     const entries = new Set<number>();
     const groups = new SimulatedGroups({
       schedule,

@@ -18,7 +18,7 @@ import { linearizability } from '../laws/clients/linearizability.js';
 import { snapshotsAgree } from '../laws/clients/snapshotsAgree.js';
 import { equalState } from '../laws/raft/equalState.js';
 import { stateMachineSafety } from '../laws/raft/stateMachineSafety.js';
-import { nobodyHoldsForEver } from '../laws/shards/nobodyHoldsForEver.js';
+import { movesFinish } from '../laws/shards/nobodyHoldsForEver.js';
 import { oneOwner } from '../laws/shards/oneOwner.js';
 import { planComesTrue } from '../laws/shards/planComesTrue.js';
 import type { ShardView } from '../laws/shards/shardView.js';
@@ -48,7 +48,7 @@ export const shardDirections: Directions = {
 
 export const shardView: ShardView = {
   shardCount: sumShardCount,
-  heldBy: (machine) => (machine as ShardedStateMachine<any, any, any, any>).shardStatus(),
+  statusOf: (machine) => (machine as ShardedStateMachine<any, any, any, any>).shardStatus(),
   serves(machine, shard) {
     try {
       machine.query!({ shard });
@@ -60,7 +60,7 @@ export const shardView: ShardView = {
 };
 
 /** The command that starts a move in the group that receives it. */
-export function moveOrder(move: Shards & { readonly to: string }): unknown {
+export function moveCommand(move: Shards & { readonly to: string }): unknown {
   return jsonShardCodec.order({ order: 'begin', ...move });
 }
 
@@ -89,7 +89,7 @@ const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsA
 
 export const shardLaws: readonly GroupsLaw[] = [
   oneOwner(shardView),
-  nobodyHoldsForEver(shardView),
+  movesFinish(shardView),
   planComesTrue(shardView),
   ...linearizability(sumsModel),
 ];

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { Run } from '../../sim/run.js';
 import { type Add, sumShardCount } from './expiringSums.js';
-import { moveOrder, planCommand, playShards } from './playShards.js';
+import { moveCommand, planCommand, playShards } from './playShards.js';
 
 const joinedMs = 600;
 /** By this time each group has received its shards. */
@@ -126,7 +126,7 @@ it('X3: a shard moves back and forth, and clients have stale routes', () => {
     at: balancedMs + 100 * n,
     client: 9,
     group: groups[n % 2]!,
-    command: moveOrder({ first: 0, last: 1, to: groups[(n + 1) % 2]! }),
+    command: moveCommand({ first: 0, last: 1, to: groups[(n + 1) % 2]! }),
   }));
   const run = playShards({ schedule: { ...schedule, load: [...adds, ...moves] }, seed: 1 });
   expect(run.violations).toEqual([]);

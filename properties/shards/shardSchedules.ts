@@ -9,9 +9,14 @@ import type {
   GroupsSchedule,
   GroupWindow,
 } from '../../sim/groups/groupsSchedule.js';
-import { faultWindow, type Sketch, type SketchedKind, sketch } from '../search/faultSketches.js';
+import {
+  arbitrarySketch,
+  type FaultSketch,
+  faultWindow,
+  type SketchedKind,
+} from '../search/faultSketches.js';
 import { sumShardCount } from './expiringSums.js';
-import { moveOrder, planCommand } from './playShards.js';
+import { moveCommand, planCommand } from './playShards.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
 const forMs = 2_500;
@@ -77,7 +82,11 @@ export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
 
 /** The arbitraries from which a schedule is built. */
 function scheduleParts() {
-  const window = fc.record({ sketch: sketch(forMs), group: fc.nat(2), midst: midMoveTime() });
+  const window = fc.record({
+    sketch: arbitrarySketch(forMs),
+    group: fc.nat(2),
+    midst: midMoveTime(),
+  });
   return {
     groups: fc.constantFrom(3, 3, 2),
     isPlanned: fc.boolean(),
@@ -128,7 +137,7 @@ function cutOff() {
 }
 
 /** Half of the faults hit the leader, which runs the moves. */
-function windowOf(drawn: Sketch, group: string, kinds: readonly SketchedKind[]): GroupWindow {
+function windowOf(drawn: FaultSketch, group: string, kinds: readonly SketchedKind[]): GroupWindow {
   const server = drawn.ms % 2 === 0 ? 'leader' : drawn.server;
   return { ...faultWindow({ ...drawn, server }, kinds), group };
 }
@@ -209,7 +218,7 @@ function directMoves(requests: readonly MoveRequest[], groups: readonly string[]
         at: ms,
         client: 9,
         group,
-        command: moveOrder({ first, last, to: destination }),
+        command: moveCommand({ first, last, to: destination }),
       });
       const rival = pickGroup(others, index + 1);
       return [begin(at, to), ...(rivalMs === null ? [] : [begin(at + rivalMs, rival)])];

@@ -3,10 +3,10 @@
  * inspects what the actor sends. The network and the store run on a manual clock.
  */
 import type { BytesStateMachine } from '../../actors/applying/bytesStateMachine.js';
-import { found } from '../../actors/founding.js';
+import { bootstrapStore } from '../../actors/founding.js';
 import type { RaftEvent } from '../../actors/observing/raftEvents.js';
-import type { EntryOutcome, Settle } from '../../actors/outcome.js';
-import { type Place, ServerActor } from '../../actors/serverActor.js';
+import type { EntryOutcome, SettleCallback } from '../../actors/outcome.js';
+import { type ProposeResult, ServerActor } from '../../actors/serverActor.js';
 import type { ServerActorOptions } from '../../actors/serverActorOptions.js';
 import { memoryStore } from '../../actors/store/memoryStore.js';
 import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
@@ -19,7 +19,7 @@ import { WatchedStore } from './watchedStore.js';
 
 export const clusterId = 'proof';
 
-export interface ActorGiven extends Partial<ServerActorOptions> {
+export interface ActorHarnessOptions extends Partial<ServerActorOptions> {
   readonly voters?: readonly ServerId[];
   /** The clock that drives a custom `store`. */
   readonly clock?: ManualClock;
@@ -44,7 +44,7 @@ export function listStateMachine() {
   return { state, stateMachine };
 }
 
-export class ActorStage {
+export class ActorHarness {
   readonly clock: ManualClock;
   readonly store: WatchedStore;
   readonly actor: ServerActor;
@@ -59,7 +59,7 @@ export class ActorStage {
   readonly started: (Error | undefined)[] = [];
   readonly #peers = new Map<ServerId, Transport>();
 
-  constructor(options: ActorGiven = {}) {
+  constructor(options: ActorHarnessOptions = {}) {
     const { clock = new ManualClock() } = options;
     this.clock = clock;
     this.voters = options.voters ?? threeServers;
@@ -96,10 +96,10 @@ export class ActorStage {
   // ---- inputs
 
   /** Bootstraps the actor's store. */
-  founded({ id = 'S1', cluster = clusterId } = {}): this {
+  bootstrapped({ id = 'S1', cluster = clusterId } = {}): this {
     const servers = Object.fromEntries(this.voters.map((voter) => [voter, voter]));
     const founding = { clusterId: cluster, serverId: id, servers };
-    this.store.open(() => found(this.store, founding, { integer: () => 1 }, () => {}));
+    this.store.open(() => bootstrapStore(this.store, founding, { integer: () => 1 }, () => {}));
     this.clock.settle();
     return this;
   }
@@ -112,14 +112,14 @@ export class ActorStage {
   }
 
   /** Delivers a message from `message.from`, and runs the clock's ticks until the actor is idle. */
-  hears(message: Message): this {
-    this.tell(message);
+  receives(message: Message): this {
+    this.sendToActor(message);
     this.clock.settle();
     return this;
   }
 
   /** Sends the actor a message, which arrives in the next tick. */
-  tell(message: Message): void {
+  sendToActor(message: Message): void {
     this.#peers.get(message.from)!.send('S1', 0, message);
   }
 
@@ -127,7 +127,7 @@ export class ActorStage {
 
   /** Bootstraps and starts the actor. */
   asFollower(): this {
-    return this.founded().starts();
+    return this.bootstrapped().starts();
   }
 
   /** Makes the actor win an election. Its no-op is not committed yet. */
@@ -138,9 +138,9 @@ export class ActorStage {
       if (this.status.role === 'leader') break;
       const { term } = this.status;
       if (this.status.role === 'preCandidate') {
-        this.hears(preVote({ from, term, forTerm: term + 1, granted: true }));
+        this.receives(preVote({ from, term, forTerm: term + 1, granted: true }));
       }
-      this.hears(vote({ from, term: this.status.term, granted: true }));
+      this.receives(vote({ from, term: this.status.term, granted: true }));
     }
     return this;
   }
@@ -154,7 +154,7 @@ export class ActorStage {
   isReplicated(): this {
     if (this.voters.length === 1) return this;
     const { term, lastIndex } = this.status;
-    return this.hears(appended({ term, match: lastIndex, round: this.round }));
+    return this.receives(appended({ term, match: lastIndex, round: this.round }));
   }
 
   // ---- state and outputs
@@ -191,12 +191,12 @@ export class ActorStage {
   }
 
   /** Proposes a command. Returns the rejection, or undefined if it is accepted. */
-  refusal(...bytes: number[]): Exclude<Place, { index: number }> | undefined {
+  refusal(...bytes: number[]): Exclude<ProposeResult, { index: number }> | undefined {
     const result = this.#propose(bytes, () => {});
     return 'refusal' in result ? result : undefined;
   }
 
-  #propose(bytes: readonly number[], settle: Settle): Place {
+  #propose(bytes: readonly number[], settle: SettleCallback): ProposeResult {
     return this.actor.propose(proposal('command', Uint8Array.from(bytes)), settle);
   }
 
@@ -209,7 +209,7 @@ export class ActorStage {
 }
 
 /** Creates a harness with a {@link listStateMachine}. */
-export function listStage(options: ActorGiven = {}) {
+export function listHarness(options: ActorHarnessOptions = {}) {
   const { state, stateMachine } = listStateMachine();
-  return { s1: new ActorStage({ stateMachine, ...options }), state };
+  return { s1: new ActorHarness({ stateMachine, ...options }), state };
 }

@@ -24,7 +24,7 @@ export const windows: readonly FaultWindow[] = [
 ];
 
 /** Three servers for two seconds. */
-export const busy: Schedule<number> = { ...benign(3, 2_000), load, windows };
+export const busySchedule: Schedule<number> = { ...benign(3, 2_000), load, windows };
 
 export function play(schedule: Schedule<number>, seed = 1): Run {
   return simulate({ schedule, seed, stateMachine });

@@ -4,16 +4,16 @@
  * machines.
  */
 import { describe, expect, it } from 'vitest';
-import { type Given, Stage, type Start } from './stage.js';
+import { ServerHarness, type ServerSetup, type StartServer } from './stage.js';
 
 /** A script with its own assertions. It creates its servers with `start`. */
-export type Case = (start: Start) => void;
+export type ProtocolCase = (start: StartServer) => void;
 
 /** Cases by title. */
-export type Cases = Readonly<Record<string, Case>>;
+export type Cases = Readonly<Record<string, ProtocolCase>>;
 
 /** Starts the unmodified server. */
-export const start: Start = (setup?: Given) => new Stage(setup);
+export const start: StartServer = (setup?: ServerSetup) => new ServerHarness(setup);
 
 /** Registers `cases` as tests, but only if `file` is being run rather than imported. */
 export function runCases(file: string, topic: string, cases: Cases): void {

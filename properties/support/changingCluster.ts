@@ -3,7 +3,7 @@ import { fromReducer } from '../../actors/applying/fromReducer.js';
 import {
   createServer,
   foundServer,
-  insideOf,
+  internalsOf,
   joinServer,
   type Server,
 } from '../../actors/server.js';
@@ -87,7 +87,7 @@ export async function changingCluster(
       typeof payload === 'string' ? payload : JSON.stringify(payload),
     );
     const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
-    const { port } = insideOf(servers.get(id)!);
+    const { port } = internalsOf(servers.get(id)!);
     return wait(new Promise((resolve) => port.request(request, resolve)));
   }
 

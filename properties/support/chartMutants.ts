@@ -13,13 +13,13 @@ export interface TransitionConfig {
 }
 
 /** The subset of XState's state configuration that the role charts use. */
-export interface State {
+export interface StateConfig {
   readonly entry?: string;
   readonly exit?: string;
   readonly always?: string | TransitionConfig | readonly TransitionConfig[];
   readonly on?: Readonly<Record<string, string | TransitionConfig | readonly TransitionConfig[]>>;
   readonly initial?: string;
-  readonly states?: Readonly<Record<string, State>>;
+  readonly states?: Readonly<Record<string, StateConfig>>;
 }
 
 /** A chart, or a part of one, with one element removed. */
@@ -30,7 +30,10 @@ export interface ChartMutant<T> {
 }
 
 /** Yields every variant of a chart that lacks one part. */
-export function* withoutOnePart(state: State, path = ''): Generator<ChartMutant<State>> {
+export function* withoutOnePart(
+  state: StateConfig,
+  path = '',
+): Generator<ChartMutant<StateConfig>> {
   const { entry, exit, always = [], on = {}, states = {} } = state;
   if (entry !== undefined) {
     yield { lacks: `${path}entry ${entry}`, rest: { ...state, entry: undefined } };

@@ -1,6 +1,6 @@
 /** A test harness for the client machine. The test sends requests, responds, and advances time. */
 import type {
-  CallAnswer,
+  CallResponse,
   ClientContext,
   ClientEffect,
   ClientEvent,
@@ -9,7 +9,7 @@ import type {
 import { type ClientState, createClientStepper } from '../../machines/client/clientStepper.js';
 
 /** Called after each step, with the event and the client's states before and after. */
-export type Heard = (
+export type StepListener = (
   before: ClientState,
   context: ClientContext,
   event: ClientEvent,
@@ -20,18 +20,21 @@ export type Send = Extract<ClientEffect, { type: 'send' }>;
 
 export const noBytes: Uint8Array = new Uint8Array(0);
 /** Builders of responses. */
-export const done = (index: number): CallAnswer => ({ type: 'done', index, bytes: noBytes });
-export const threw: CallAnswer = { type: 'threw', message: 'no such account' };
+export const done = (index: number): CallResponse => ({ type: 'done', index, bytes: noBytes });
+export const threw: CallResponse = { type: 'threw', message: 'no such account' };
 export const refused = (
   type: 'notDone' | 'unknown' | 'expired',
   reason = 'said so',
-): CallAnswer => ({
+): CallResponse => ({
   type,
   reason,
 });
 
 /** Creates a client with a manual clock, and records its calls and outcomes. */
-export function clientStage(settings: Partial<ClientSettings> = {}, onStep: Heard = () => {}) {
+export function clientHarness(
+  settings: Partial<ClientSettings> = {},
+  onStep: StepListener = () => {},
+) {
   const stepper = createClientStepper({ retryMinMs: 20, retryMaxMs: 80, ...settings });
   const sends: Send[] = [];
   const outcomes: string[] = [];
@@ -67,7 +70,7 @@ export function clientStage(settings: Partial<ClientSettings> = {}, onStep: Hear
     command: (timeoutMs = 1_000, bytes = noBytes) => request('command', timeoutMs, bytes),
     query: (timeoutMs = 1_000, bytes = noBytes) => request('query', timeoutMs, bytes),
     /** Responds to the call at `index` in `sends`. A negative index counts from the end. */
-    answer: (index: number, answer: CallAnswer) => {
+    answer: (index: number, answer: CallResponse) => {
       const send = sends.at(index)!;
       tell({ type: 'answered', number: send.number, attempt: send.attempt, answer });
     },
@@ -96,8 +99,8 @@ function describeCall({ kind, sessionId, sequence, firstUnacknowledged }: Send['
 }
 
 /** Creates a harness whose client has opened session 10 and has no request pending. */
-export function openedStage(settings: Partial<ClientSettings> = {}) {
-  const harness = clientStage(settings);
+export function harnessWithSession(settings: Partial<ClientSettings> = {}) {
+  const harness = clientHarness(settings);
   harness.command();
   harness.answer(0, done(10));
   harness.answer(1, done(11));

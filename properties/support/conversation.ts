@@ -2,7 +2,7 @@
 
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
-import type { Stage } from './stage.js';
+import type { ServerHarness } from './stage.js';
 
 const messagesMax = 10_000;
 
@@ -11,9 +11,9 @@ const messagesMax = 10_000;
  * are durable immediately, and messages to other servers are dropped. Returns the delivered
  * messages.
  */
-export function converse(...servers: readonly Stage[]): readonly Message[] {
+export function exchangeMessages(...servers: readonly ServerHarness[]): readonly Message[] {
   const inFlight: { to: ServerId; message: Message }[] = [];
-  const collectOutput = (server: Stage) => {
+  const collectOutput = (server: ServerHarness) => {
     inFlight.push(...server.sends);
     if (server.writes.length > 0) collectOutput(server.saves());
   };

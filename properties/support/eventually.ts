@@ -2,14 +2,14 @@
 import { vi } from 'vitest';
 
 /** Timeout that only ends a hung test, in ms. It is far longer than even a busy machine needs. */
-export const patienceMs = 240_000;
+export const hangTimeoutMs = 240_000;
 
 /** Retries `attempt` until it does not throw. On timeout, rejects with its last error. */
 export function eventually<T>(attempt: () => T | Promise<T>): Promise<T> {
-  return vi.waitFor(attempt, { timeout: patienceMs, interval: 20 });
+  return vi.waitFor(attempt, { timeout: hangTimeoutMs, interval: 20 });
 }
 
 /** Sleeps briefly between two attempts. Tests must not depend on the duration. */
-export function aMoment(): Promise<void> {
+export function shortSleep(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 10));
 }

@@ -24,7 +24,7 @@ import {
 } from './script.js';
 
 /** Builds an event from the state of the server that receives it. */
-export type Happening = (snapshot: ServerSnapshot) => ServerEvent;
+export type EventBuilder = (snapshot: ServerSnapshot) => ServerEvent;
 
 /** The random parameters of a message. Each message type interprets them in its own way. */
 interface MessageParameters {
@@ -53,7 +53,7 @@ function weightedMessage(
   message: (parameters: MessageParameters, context: ServerContext) => Message,
 ) {
   const arbitrary = parameters.map(
-    ({ newer, ...chosen }): Happening =>
+    ({ newer, ...chosen }): EventBuilder =>
       ({ context }) => {
         const term = context.currentTerm + newer;
         return { ...message({ ...chosen, term }, context), atMs: chosen.atMs };
@@ -131,12 +131,12 @@ const snapshots = [
 const timers = fc
   .tuple(fc.constantFrom('timer.election', 'timer.election', 'timer.heartbeat'), atMs)
   .map(
-    ([type, at]): Happening =>
+    ([type, at]): EventBuilder =>
       () =>
         ({ type, atMs: at }) as ServerEvent,
   );
 
-const persistedEvents = fc.constant<Happening>(({ context }) => ({
+const persistedEvents = fc.constant<EventBuilder>(({ context }) => ({
   type: 'persisted',
   number: context.writeNumber,
   lastIndex: context.log.lastIndex,
@@ -145,7 +145,7 @@ const persistedEvents = fc.constant<Happening>(({ context }) => ({
 
 /** Snapshot events from the server's disk. Committed entries are assumed to be applied. */
 const snapshotEvents = fc.nat(4).chain((count) =>
-  fc.constantFrom<Happening>(
+  fc.constantFrom<EventBuilder>(
     ({ context: { log, commitIndex, configuration } }) => {
       const base = logBase(commitIndex, log.termAt(commitIndex) ?? 0);
       return { type: 'snapshotTaken', snapshot: { base, configuration }, atMs: 0 };
@@ -166,12 +166,12 @@ const snapshotEvents = fc.nat(4).chain((count) =>
 );
 
 const disks = fc.constantFrom<DiskCondition[]>('ok', 'ok', 'ok', 'ok', 'stalled', 'full').map(
-  (disk): Happening =>
+  (disk): EventBuilder =>
     () => ({ type: 'diskChanged', disk, atMs: 0 }),
 );
 
 const clients = fc.integer({ min: 1, max: 3 }).chain((count) =>
-  fc.constantFrom<Happening>(
+  fc.constantFrom<EventBuilder>(
     () => ({ type: 'ReadRequest', batch: count, atMs: 0 }),
     () => ({
       type: 'ClientRequest',
@@ -184,7 +184,7 @@ const clients = fc.integer({ min: 1, max: 3 }).chain((count) =>
 );
 
 /** Generates an event history for S1, one of three servers. */
-export const happenings: fc.Arbitrary<Happening[]> = fc.array(
+export const eventHistories: fc.Arbitrary<EventBuilder[]> = fc.array(
   fc.oneof(
     ...elections,
     ...appends,

@@ -10,7 +10,7 @@ import {
 import type { ServerEvent, ServerInput } from '../../machines/context.js';
 import type { Effect } from '../../machines/effects.js';
 import { type Role, roleMachine, type ServerSnapshot } from '../../machines/server.js';
-import { onLinesTaken } from '../../machines/xstateInternals.js';
+import { onTransitionsTaken } from '../../machines/xstateInternals.js';
 
 type StateNode = AnyStateMachine['root'];
 
@@ -77,7 +77,7 @@ function inertActor(
   onTaken: (transition: AnyTransitionDefinition) => void,
 ) {
   const self = createActor(machine, { input });
-  onLinesTaken(self, (taken) => taken.forEach(onTaken));
+  onTransitionsTaken(self, (taken) => taken.forEach(onTaken));
   return { self, system: self.system };
 }
 

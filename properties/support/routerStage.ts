@@ -1,11 +1,11 @@
 /** A test harness for a router, with a fake server and fake streams that the test controls. */
 import { Subject } from 'rxjs';
 import type { BytesStateMachine } from '../../actors/applying/bytesStateMachine.js';
-import type { EntryOutcome, Settle } from '../../actors/outcome.js';
-import type { ReadDone } from '../../actors/pending/readQueue.js';
-import { StateWaits } from '../../actors/pending/stateWaits.js';
+import type { EntryOutcome, SettleCallback } from '../../actors/outcome.js';
+import type { ReadCallback } from '../../actors/pending/readQueue.js';
+import { IndexWaiters } from '../../actors/pending/stateWaits.js';
 import { Router } from '../../actors/routing/router.js';
-import type { Applied, Place, ServerActor } from '../../actors/serverActor.js';
+import type { Applied, ProposeResult, ServerActor } from '../../actors/serverActor.js';
 import type {
   ForwardAnswer,
   Forwarded,
@@ -13,10 +13,10 @@ import type {
   ForwardStream,
   Transport,
 } from '../../actors/transport/transport.js';
-import { type Entry, type Proposal, proposal } from '../../machines/entry.js';
+import { type Entry, type ProposedEntry, proposal } from '../../machines/entry.js';
 import { ManualClock } from './manualClock.js';
 
-export type Kind = Forwarded['kind'];
+export type RequestKind = Forwarded['kind'];
 
 export const timeoutMs = 5_000;
 export const done = (index = 1): ForwardAnswer => ({ type: 'done', index, bytes: Uint8Array.of() });
@@ -26,14 +26,14 @@ export const lost: ForwardAnswer = { type: 'unknown', reason: 'the connection en
 /** A request that the router sent, to `a` itself or over a stream, and a way to respond. */
 export interface SentRequest {
   readonly to: string;
-  readonly kind: Kind;
+  readonly kind: RequestKind;
   readonly name: string;
   readonly sequence: number;
   answer(answer: ForwardAnswer): void;
 }
 
 /** Builds a request whose payload is the single byte `name`. */
-export function requested(kind: Kind, name: number): ForwardRequest {
+export function requested(kind: RequestKind, name: number): ForwardRequest {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes: Uint8Array.of(name) };
 }
 
@@ -56,7 +56,7 @@ export function startRouter({
   const clock = new ManualClock();
   const events$ = new Subject<{ type: string }>();
   const applied$ = new Subject<Applied>();
-  const waits = new StateWaits();
+  const waits = new IndexWaiters();
   const forwarded$ = new Subject<Forwarded>();
   const clients$ = new Subject<Forwarded>();
   const now: { leaderId: string | undefined; term: number } = { leaderId: undefined, term: 1 };
@@ -70,7 +70,7 @@ export function startRouter({
     id: 'a',
     events$,
     applied$,
-    whenApplied: (index: number, callback: ReadDone) => waits.add(index, callback),
+    whenApplied: (index: number, callback: ReadCallback) => waits.add(index, callback),
     stateMachine: { query: (bytes: Uint8Array) => bytes, watch, isNewer },
     lastApplied: 1,
     get leaderId() {
@@ -79,7 +79,7 @@ export function startRouter({
     get term() {
       return now.term;
     },
-    propose({ kind, sequence, bytes }: Proposal, settle: Settle): Place {
+    propose({ kind, sequence, bytes }: ProposedEntry, settle: SettleCallback): ProposeResult {
       if (now.leaderId !== 'a' || atOnce.answer !== undefined) {
         return { refusal: 'RAFT_NOT_LEADER', reason: 'does not lead' };
       }
@@ -89,10 +89,10 @@ export function startRouter({
             ? { ...response, value: response.bytes }
             : response) as EntryOutcome,
         );
-      sent.push({ to: 'a', kind: kind as Kind, name: nameOf(bytes), sequence, answer });
+      sent.push({ to: 'a', kind: kind as RequestKind, name: nameOf(bytes), sequence, answer });
       return { index: 1, term: now.term };
     },
-    read(callback: ReadDone) {
+    read(callback: ReadCallback) {
       const answer = (response: ForwardAnswer) =>
         callback(response.type === 'done' ? undefined : 'leads no more');
       sent.push({ to: 'a', kind: 'query', name: '', sequence: 0, answer });
@@ -124,7 +124,7 @@ export function startRouter({
   const router = new Router({ actor, transport, clock, encodeValue, timeoutMs });
 
   const ended: Record<string, string[]> = {};
-  const ask = (name: number, kind: Kind = 'command', then?: () => void) => {
+  const ask = (name: number, kind: RequestKind = 'command', then?: () => void) => {
     const outcomes: string[] = [];
     ended[name] = outcomes;
     router.request(requested(kind, name), ({ type }) => {
@@ -141,7 +141,7 @@ export function startRouter({
     const entry = { ...proposal('command'), index, term: now.term, stampMs: 0, sequence };
     applied$.next({ entry, outcome: { type: 'done', index, value } });
     actor.lastApplied = index;
-    waits.reached(index);
+    waits.advanceTo(index);
   };
   const names = (to?: string) =>
     sent.filter((s) => to === undefined || s.to === to).map(({ name }) => name);

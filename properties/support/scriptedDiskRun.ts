@@ -1,5 +1,5 @@
 /** A scripted run for testing an invariant, with control over writes, events and effects. */
-import type { Step } from '../../actors/serverActor.js';
+import type { ServerStep } from '../../actors/serverActor.js';
 import { configuration } from '../../machines/configuration.js';
 import { initialContext, type ServerContext, type ServerEvent } from '../../machines/context.js';
 import type { Effect, Persist } from '../../machines/effects.js';
@@ -118,7 +118,7 @@ export class ScriptedDiskRun {
     const before = snapshotOf(previous, this.#roles.get(id));
     this.#roles.set(id, this.#nextRoles.get(id));
     const after = snapshotOf(context, this.#roles.get(id));
-    return this.watch.step?.(id, { event, before, after, effects } as Step);
+    return this.watch.step?.(id, { event, before, after, effects } as ServerStep);
   }
 
   #contextOf(id: ServerId): ServerContext {

@@ -1,5 +1,5 @@
 /** A scripted run for testing an invariant: the test sets each server's state directly. */
-import type { Applied, Step } from '../../actors/serverActor.js';
+import type { Applied, ServerStep } from '../../actors/serverActor.js';
 import { initialContext, type ServerContext } from '../../machines/context.js';
 import type { Persist } from '../../machines/effects.js';
 import type { Entry, ServerId } from '../../machines/entry.js';
@@ -61,7 +61,7 @@ export class ScriptedRun {
   becomes(
     id: ServerId,
     overrides: Partial<ServerState>,
-    effects: Step['effects'] = [],
+    effects: ServerStep['effects'] = [],
   ): string | undefined {
     if (!this.#servers.has(id)) this.starts(id);
     const { state: previous, snapshot: before } = this.#servers.get(id)!;

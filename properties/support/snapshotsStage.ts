@@ -24,7 +24,7 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
   const applier = new Applier({
     stateMachine,
     encodeValue: () => new Uint8Array(0),
-    applied: () => {},
+    onApplied: () => {},
     monotonicMs: () => clock.monotonicMs(),
   });
   const posted: ServerEvent[] = [];
@@ -38,7 +38,7 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
     applier,
     send: () => {},
     post: (event) => posted.push(event),
-    tell: (event) => told.push(event),
+    emit: (event) => told.push(event),
     covered: (index) => happened.push(`covered ${index}`),
     restored: () => happened.push(`restored ${applier.lastApplied}`),
     failed: ({ message }) => happened.push(`failed: ${message}`),
@@ -51,7 +51,7 @@ export function startSnapshots(settings: Partial<Settings> = {}) {
       const entry: Entry = { ...proposal('command', bytes), index, term: 1, stampMs: index };
       log = log.append([entry]);
       applier.apply(log, index);
-      snapshots.takeWhenDue();
+      snapshots.takeIfDue();
     }
   };
   /** Stores a snapshot whose state is `bytes`. */

@@ -36,7 +36,7 @@ import {
 /**
  * A server's starting state. The default is S1 of three, with only the configuration in its log.
  */
-export interface Given {
+export interface ServerSetup {
   readonly id?: ServerId;
   readonly voters?: readonly ServerId[];
   readonly learners?: readonly ServerId[];
@@ -54,7 +54,7 @@ export interface Given {
 }
 
 /** Creates a server harness. */
-export type Start = (setup?: Given) => Stage;
+export type StartServer = (setup?: ServerSetup) => ServerHarness;
 
 /** An outgoing message, with its recipient and the number of the write that it waits for. */
 export interface SentMessage<M> {
@@ -63,7 +63,7 @@ export interface SentMessage<M> {
   readonly awaits: number;
 }
 
-export class Stage {
+export class ServerHarness {
   /** The effects of the last step, in order. */
   effects: readonly Effect[];
   /** The server's monotonic clock, in ms. */
@@ -71,7 +71,7 @@ export class Stage {
   readonly #stepper: Stepper;
   readonly #writes: Persist[] = [];
 
-  constructor(setup: Given = {}, machine: typeof server = server) {
+  constructor(setup: ServerSetup = {}, machine: typeof server = server) {
     const { id = 'S1', voters = threeServers, learners = [], log = [1], base } = setup;
     const entries = setup.entries ?? logOfTerms(log, members(voters, learners));
     const { stepper, effects } = createStepper(
@@ -111,7 +111,7 @@ export class Stage {
   }
 
   /** Fires the heartbeat timer. */
-  beats(): this {
+  firesHeartbeat(): this {
     return this.step({ type: 'timer.heartbeat', atMs: this.nowMs });
   }
 
@@ -122,23 +122,23 @@ export class Stage {
   }
 
   /** Proposes commands with payloads of these lengths. */
-  isAsked(...lengths: readonly number[]): this {
+  receivesCommands(...lengths: readonly number[]): this {
     const proposals = lengths.map((length) => proposal('command', new Uint8Array(length)));
     return this.step({ type: 'ClientRequest', proposals, wallMs: 0, atMs: this.nowMs });
   }
 
   /** Requests a read. */
-  isRead(batch: number): this {
+  receivesRead(batch: number): this {
     return this.step({ type: 'ReadRequest', batch, atMs: this.nowMs });
   }
 
   /** Requests a leadership transfer to `to`, or to any server. */
-  isToHandOver(to?: ServerId): this {
+  requestsTransfer(to?: ServerId): this {
     return this.step({ type: 'TransferLeadership', to, atMs: this.nowMs });
   }
 
   /** Requests a membership change to the voters `wanted`. Addresses are the lowercase ids. */
-  isToChangeTo(wanted: readonly ServerId[], ifIndex?: number): this {
+  requestsMembers(wanted: readonly ServerId[], ifIndex?: number): this {
     const known = members([...new Set([...wanted, this.context.id, ...this.others])]).map((m) => ({
       ...m,
       address: m.id.toLowerCase(),

@@ -22,11 +22,11 @@ export class WatchedStore implements LogStore {
   /** The index of each `compact` call. */
   readonly compacted: number[] = [];
   /** Number of snapshot chunks written. */
-  pieces = 0;
+  chunkCount = 0;
   /** Number of snapshot readers and writers that are open. */
   openSnapshots = 0;
   /** Number of checks for free disk space. */
-  searches = 0;
+  freeSpaceChecks = 0;
   closed = 0;
   /** Calls in this set fail with an error that names them. */
   readonly failing = new Set<FailingCall>();
@@ -87,7 +87,7 @@ export class WatchedStore implements LogStore {
   }
 
   findRoom(): void {
-    this.searches++;
+    this.freeSpaceChecks++;
     this.#store.findRoom();
   }
 
@@ -109,14 +109,14 @@ export class WatchedStore implements LogStore {
   }
 
   /** Resumes reporting, starting with the writes that hung. */
-  answer(): void {
+  resumeWrites(): void {
     const number = this.#unreportedWrite ?? 0;
     this.#unreportedWrite = undefined;
     if (number > 0) this.#listener?.persisted(number);
   }
 
   /** Reports whether the disk has free space. */
-  tellRoom(hasRoom: boolean): void {
+  reportFreeSpace(hasRoom: boolean): void {
     this.#listener?.room(hasRoom);
   }
 
@@ -161,7 +161,7 @@ export class WatchedStore implements LogStore {
     };
     return {
       write: (bytes, done) => {
-        this.pieces++;
+        this.chunkCount++;
         writer.write(bytes, withInjectedFailure('write', done));
       },
       commit: (done) => writer.commit(withInjectedFailure('commit', done)),

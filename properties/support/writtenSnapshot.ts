@@ -1,5 +1,5 @@
 /** A sample snapshot, and helpers to encode and decode it. */
-import type { Session } from '../../actors/applying/sessions.js';
+import type { SessionSnapshot } from '../../actors/applying/sessions.js';
 import { SnapshotDecoder } from '../../actors/snapshots/snapshotDecoder.js';
 import {
   encodeSnapshot,
@@ -10,7 +10,7 @@ import { configuration, type Member } from '../../machines/configuration.js';
 
 const member = (id: string): Member => ({ id, storeId: '', address: `${id}:1`, role: 'voter' });
 
-const session: Session = {
+const session: SessionSnapshot = {
   id: 4,
   touchedMs: 77,
   firstUnacknowledged: 2,
@@ -23,13 +23,17 @@ export const head: SnapshotHead = {
   sessions: [session],
 };
 
-export const content = (...state: readonly Uint8Array[]): SnapshotContent => ({ ...head, state });
+export const snapshotContent = (...state: readonly Uint8Array[]): SnapshotContent => ({
+  ...head,
+  state,
+});
 /** Concatenates into a plain Uint8Array, because `slice` on a Buffer would return a view. */
-export const joined = (parts: Iterable<Uint8Array>) => new Uint8Array(Buffer.concat([...parts]));
-export const written = (snapshot: SnapshotContent) => joined(encodeSnapshot(snapshot));
+export const concatBytes = (parts: Iterable<Uint8Array>) =>
+  new Uint8Array(Buffer.concat([...parts]));
+export const encodedSnapshot = (snapshot: SnapshotContent) => concatBytes(encodeSnapshot(snapshot));
 
 /** Decodes a snapshot, fed in chunks of `chunkBytes`. */
-export function read(bytes: Uint8Array, chunkBytes = Math.max(1, bytes.length)) {
+export function decodeInChunks(bytes: Uint8Array, chunkBytes = Math.max(1, bytes.length)) {
   const heads: SnapshotHead[] = [];
   const chunks: Uint8Array[] = [];
   const decoder = new SnapshotDecoder({

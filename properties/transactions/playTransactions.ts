@@ -15,7 +15,7 @@ import { allOrNothing, type TransactionView } from '../laws/transactions/allOrNo
 import { strictSerializability } from '../laws/transactions/strictSerializability.js';
 import { shardDirections } from '../shards/playShards.js';
 import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
-import { TransactionClients, type TransactionWish } from './transactionAskers.js';
+import { TransactionClients, type TransactionRequest } from './transactionAskers.js';
 
 /** A schedule with its seed. Load items with `steps` are run as transactions. */
 export interface TransactionsCase {
@@ -26,7 +26,7 @@ export interface TransactionsCase {
 /** Per-group invariants: only that replicas agree. The single-cluster search checks the rest. */
 const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
-const stepsOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionWish>)?.steps;
+const stepsOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionRequest>)?.steps;
 
 const directions = {
   ...shardDirections,
@@ -72,7 +72,7 @@ export function transactionsRun(
   });
   const clients = new TransactionClients(groups, names);
   for (const { at, client, command } of requests) {
-    groups.clock.schedule(at, () => clients.ask(client, command as TransactionWish));
+    groups.clock.schedule(at, () => clients.ask(client, command as TransactionRequest));
   }
   /** Whether any group's newest state has a locked shard. */
   const isHeld = () =>

@@ -6,14 +6,14 @@ import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { parseRedirect, type ShardObjection } from '../../services/shards/shardable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import {
-  type Look,
+  type PartReadResult,
   type ReadOutcome,
   type ReadPart,
   readTransaction,
 } from '../../services/transactions/readTransaction.js';
-import { SharedReadings } from '../../services/transactions/sharedReadings.js';
+import { ReadValidationBatcher } from '../../services/transactions/sharedReadings.js';
 import type { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
-import { rightClock } from '../../sim/time/rightClock.js';
+import { exactClock } from '../../sim/time/rightClock.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 import { listShardOf } from './shardedLists.js';
 
@@ -30,7 +30,7 @@ export interface ReadClientsOptions {
 
 export class ReadClients {
   readonly #options: ReadClientsOptions;
-  readonly #batchers = new Map<number, SharedReadings>();
+  readonly #batchers = new Map<number, ReadValidationBatcher>();
 
   constructor(options: ReadClientsOptions) {
     this.#options = options;
@@ -49,22 +49,22 @@ export class ReadClients {
       });
     readTransaction<Part['query'], List, readonly List[]>(
       {
-        clock: rightClock(this.#options.groups.clock),
+        clock: exactClock(this.#options.groups.clock),
         parts,
-        look: (part, isFirst, onRead) => {
+        readPart: (part, isFirst, onRead) => {
           const result = isFirst ? this.#readLocally(client, part) : undefined;
           if (result === undefined) this.#query(client, part, onRead);
           else onRead(result);
         },
         join: (lists) => lists,
-        isSame: (...args) => this.#batcherFor(client).isSame(...args),
+        validate: (...args) => this.#batcherFor(client).validate(...args),
       },
       done,
     );
   }
 
   /** Reads a server's local state. Returns undefined while the server is down or paused. */
-  #readLocally(client: number, { group, query }: Part): Look<List> | undefined {
+  #readLocally(client: number, { group, query }: Part): PartReadResult<List> | undefined {
     const { servers } = this.#options.groups.group(group);
     const { actor, isPaused = true } = servers[client % servers.length] ?? {};
     if (actor === undefined || isPaused) return undefined;
@@ -76,7 +76,11 @@ export class ReadClients {
     }
   }
 
-  #query(client: number, { group, query }: Part, onRead: (result: Look<List>) => void): void {
+  #query(
+    client: number,
+    { group, query }: Part,
+    onRead: (result: PartReadResult<List>) => void,
+  ): void {
     this.#options.groups.request({ client, group, query }, ({ output }, outcome) => {
       if (outcome.type === 'done') return onRead({ index: outcome.index, answer: output as List });
       if (outcome.type !== 'threw') return onRead('silent');
@@ -85,15 +89,15 @@ export class ReadClients {
     });
   }
 
-  #batcherFor(client: number): SharedReadings {
+  #batcherFor(client: number): ReadValidationBatcher {
     const { groups } = this.#options;
     const batcher =
       this.#batchers.get(client) ??
-      new SharedReadings((group, readings, onValidated) => {
+      new ReadValidationBatcher((group, readings, onValidated) => {
         groups.request({ client, group, query: codec!.query(readings) }, ({ output }) =>
           onValidated(codec!.readAnswer(output)),
         );
-      }, rightClock(groups.clock));
+      }, exactClock(groups.clock));
     this.#batchers.set(client, batcher);
     return batcher;
   }

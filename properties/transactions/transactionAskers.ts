@@ -4,23 +4,23 @@
  */
 import type { ShardObjection } from '../../services/shards/shardable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
-import { JointTransactions } from '../../services/transactions/jointTransactions.js';
-import { SignsOfLife } from '../../services/transactions/signsOfLife.js';
-import { type Transacted, transact } from '../../services/transactions/transact.js';
-import type { AskGroup } from '../../services/transactions/transactionDriver.js';
+import { TransactionBatcher } from '../../services/transactions/jointTransactions.js';
+import { LivenessProbe } from '../../services/transactions/signsOfLife.js';
+import { type TransactionOutcome, transact } from '../../services/transactions/transact.js';
+import type { SendCommand } from '../../services/transactions/transactionDriver.js';
 import type {
   ParticipantResponse,
   ResultsByGroup,
   TransactionPart,
 } from '../../services/transactions/transactionOrder.js';
 import type { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
-import { rightClock } from '../../sim/time/rightClock.js';
+import { exactClock } from '../../sim/time/rightClock.js';
 import type { ListStep, Transaction } from '../../sim/transactions/transaction.js';
 import { ReadClients } from './readClients.js';
 import { listShardOf, transactionOf } from './shardedLists.js';
 
 /** A transaction that a client requests. */
-export interface TransactionWish {
+export interface TransactionRequest {
   readonly steps: readonly ListStep[];
   /** The client crashes after sending this many protocol commands. Undefined means never. */
   readonly diesAfter?: number | undefined;
@@ -47,10 +47,10 @@ export class TransactionClients {
     'and that took more than one attempt': 0,
   };
   /** For clients that do not crash. Batches as soon as one transaction is in flight. */
-  readonly #batcher = new JointTransactions<ListStep, unknown>(1);
+  readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #names: readonly string[];
-  readonly #probes = new Map<number, SignsOfLife<ListStep, unknown>>();
+  readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();
   /** The last known owner of each shard, shared by all clients. */
   readonly #owners = new Map<number, string>();
   readonly #reads: ReadClients;
@@ -62,7 +62,7 @@ export class TransactionClients {
     this.#reads = new ReadClients({ groups, groupOf, moved: this.#onRedirect });
   }
 
-  ask(client: number, request: TransactionWish): void {
+  ask(client: number, request: TransactionRequest): void {
     const [step, ...others] = request.steps;
     const isPlain = others.length === 0 && request.diesAfter === undefined;
     const isRead =
@@ -73,7 +73,7 @@ export class TransactionClients {
   }
 
   /** Runs a read-only transaction, falling back to a locking one if validation keeps failing. */
-  #read(client: number, request: TransactionWish): void {
+  #read(client: number, request: TransactionRequest): void {
     const called = this.#groups.nowMs;
     this.waiting++;
     this.#reads.read(client, request.steps, (result) => {
@@ -108,7 +108,7 @@ export class TransactionClients {
 
   #transact(
     client: number,
-    { steps, diesAfter }: TransactionWish,
+    { steps, diesAfter }: TransactionRequest,
     called = this.#groups.nowMs,
   ): void {
     let indexesByGroup: ReadonlyMap<string, readonly number[]> = new Map();
@@ -116,12 +116,12 @@ export class TransactionClients {
     const invocation = { client, input: { steps }, called };
     const index = history.push({ ...invocation, outcome: 'unknown' }) - 1;
     if (diesAfter === undefined) this.waiting++;
-    const done = (outcome: Transacted<unknown>) => {
+    const done = (outcome: TransactionOutcome<unknown>) => {
       if (diesAfter === undefined) this.waiting--;
       const returned = this.#groups.nowMs;
       history[index] = { ...invocation, returned, ...historyFieldsOf(outcome, indexesByGroup) };
     };
-    const clock = rightClock(this.#groups.clock);
+    const clock = exactClock(this.#groups.clock);
     const options = {
       parts: () => {
         indexesByGroup = this.#indexesByGroup(steps);
@@ -130,8 +130,8 @@ export class TransactionClients {
           commands: indexes.map((i) => steps[i]!),
         }));
       },
-      moved: this.#onRedirect,
-      signs: this.#probeFor(client, diesAfter),
+      onRedirect: this.#onRedirect,
+      probe: this.#probeFor(client, diesAfter),
       clock,
       timeoutMs,
     };
@@ -141,10 +141,10 @@ export class TransactionClients {
   }
 
   /** Returns a client's liveness probe. Clients that do not crash reuse theirs. */
-  #probeFor(client: number, diesAfter: number | undefined): SignsOfLife<ListStep, unknown> {
-    const clock = rightClock(this.#groups.clock);
+  #probeFor(client: number, diesAfter: number | undefined): LivenessProbe<ListStep, unknown> {
+    const clock = exactClock(this.#groups.clock);
     const existing = diesAfter === undefined ? this.#probes.get(client) : undefined;
-    const probe = existing ?? new SignsOfLife(this.#crashingSender(client, diesAfter), clock);
+    const probe = existing ?? new LivenessProbe(this.#crashingSender(client, diesAfter), clock);
     if (diesAfter === undefined) this.#probes.set(client, probe);
     return probe;
   }
@@ -171,7 +171,7 @@ export class TransactionClients {
   #crashingSender(
     client: number,
     commandsMax = Number.POSITIVE_INFINITY,
-  ): AskGroup<ListStep, unknown> {
+  ): SendCommand<ListStep, unknown> {
     let sentCount = 0;
     return (group, protocolCommand, onResponse) => {
       if (++sentCount > commandsMax) return;
@@ -205,7 +205,7 @@ function responseOf(
 
 /** Converts a transaction's outcome into the fields of its history entry. */
 function historyFieldsOf(
-  outcome: Transacted<unknown>,
+  outcome: TransactionOutcome<unknown>,
   indexesByGroup: ReadonlyMap<string, readonly number[]>,
 ): Pick<Transaction, 'outcome' | 'output'> {
   if (outcome.type !== 'done') {

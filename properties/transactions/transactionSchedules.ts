@@ -11,11 +11,16 @@ import type {
   GroupWindow,
 } from '../../sim/groups/groupsSchedule.js';
 import type { ListStep } from '../../sim/transactions/transaction.js';
-import { faultWindow, type Sketch, type SketchedKind, sketch } from '../search/faultSketches.js';
-import { moveOrder } from '../shards/playShards.js';
+import {
+  arbitrarySketch,
+  type FaultSketch,
+  faultWindow,
+  type SketchedKind,
+} from '../search/faultSketches.js';
+import { moveCommand } from '../shards/playShards.js';
 import { allReads } from './playTransactions.js';
 import { listShardCount } from './shardedLists.js';
-import type { TransactionWish } from './transactionAskers.js';
+import type { TransactionRequest } from './transactionAskers.js';
 
 /** The duration of the phase with transactions and faults, in virtual ms. */
 const forMs = 2_500;
@@ -46,7 +51,7 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
       wishes: fc.array(transactionSketch(), { minLength: 4, maxLength: 40, size: 'max' }),
       moves: fc.array(move(), { maxLength: 4 }),
       among: fc.noShrink(fc.subarray([...kinds], { minLength: 1, maxLength: 4 })),
-      windows: fc.array(fc.record({ sketch: sketch(forMs), group: fc.nat(2) }), {
+      windows: fc.array(fc.record({ sketch: arbitrarySketch(forMs), group: fc.nat(2) }), {
         maxLength: 8,
         size: 'max',
       }),
@@ -129,7 +134,7 @@ function transactionSketch() {
 const lastRead: GroupLoadItem = {
   at: forMs + quietMs / 2,
   client: 9,
-  command: { steps: allReads } satisfies TransactionWish,
+  command: { steps: allReads } satisfies TransactionRequest,
 };
 
 /** Builds the load. Each appended value starts with the unique number of its transaction. */
@@ -147,7 +152,7 @@ function transactionLoad(
     Array.from({ length: item.askers }, (_, i) => ({ ...item, client: (item.client + i) % 6 })),
   );
   return perClient.map(({ at: ms, client, steps, isReader, diesAfter }, transactionId) => {
-    const command: TransactionWish = {
+    const command: TransactionRequest = {
       steps: steps.map(({ shard, isRead }, step): ListStep => {
         const key = String(shard);
         return isRead || isReader
@@ -165,7 +170,7 @@ function initialMoves(groups: readonly string[]): GroupLoadItem[] {
   const size = Math.floor(listShardCount / groups.length);
   return groups.slice(1).map((to, i) => {
     const first = (i + 1) * size;
-    const command = moveOrder({ first, last: first + size - 1, to });
+    const command = moveCommand({ first, last: first + size - 1, to });
     return { at: spreadMs, client: 8, group: groups[0]!, command };
   });
 }
@@ -184,7 +189,7 @@ function moveItem(
   { at: ms, shard, from, to }: Record<'at' | 'shard' | 'from' | 'to', number>,
   groups: readonly string[],
 ): GroupLoadItem {
-  const command = moveOrder({ first: shard, last: shard, to: pickGroup(groups, to) });
+  const command = moveCommand({ first: shard, last: shard, to: pickGroup(groups, to) });
   return { at: ms, client: 8, group: pickGroup(groups, from === to ? from + 1 : from), command };
 }
 
@@ -194,7 +199,7 @@ function cutOff(): fc.Arbitrary<Omit<CutOff, 'group'> & { readonly group: number
 
 /** Half of the faults hit the leader, which runs the recovery coordinator. */
 function windowOf(
-  { sketch: drawn, group }: { readonly sketch: Sketch; readonly group: number },
+  { sketch: drawn, group }: { readonly sketch: FaultSketch; readonly group: number },
   groups: readonly string[],
   faultKinds: readonly SketchedKind[],
 ): GroupWindow {

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
-import { moveOrder } from '../shards/playShards.js';
+import { moveCommand } from '../shards/playShards.js';
 import { triesAll } from '../support/extent.js';
 import { allReads, playTransactions, transactionsRun } from './playTransactions.js';
 import { transactionSchedules } from './transactionSchedules.js';
@@ -38,7 +38,7 @@ describe('a transaction whose coordinator crashes', () => {
   const initialMoves = [
     { first: 3, last: 5, to: 'north' },
     { first: 6, last: 7, to: 'west' },
-  ].map((move) => ({ at: 500, client: 8, group: 'east', command: moveOrder(move) }));
+  ].map((move) => ({ at: 500, client: 8, group: 'east', command: moveCommand(move) }));
 
   /** The number of commands before the crash. The first two are liveness probes. */
   it.each([3, 4, 5, 6])(

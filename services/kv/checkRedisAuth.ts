@@ -11,7 +11,7 @@ interface RedisAuthOptions {
 }
 
 /** Returns an error message if the options expose the port without a password. */
-export function openDoor({
+export function checkRedisAuth({
   redisHost: host = '127.0.0.1',
   password,
   noPasswordBeyondLoopback = false,

@@ -1,7 +1,7 @@
 /** Tests the clerk with a real client, session table and store, over a lossy network. */
 import { describe, expect, it } from 'vitest';
-import { Sessions } from '../../actors/applying/sessions.js';
-import { PromisingClient } from '../../actors/client/promisingClient.js';
+import { SessionTable } from '../../actors/applying/sessions.js';
+import { AsyncClient } from '../../actors/client/promisingClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { Clerk, KvError } from './clerk.js';
@@ -13,7 +13,7 @@ import { bytesCodec, kvStateMachine } from './store/kvStore.js';
 function setUp(isLost: (call: number) => boolean = () => false) {
   const clock = new ManualClock();
   const machine = kvStateMachine();
-  const sessions = new Sessions();
+  const sessions = new SessionTable();
   let index = 0;
   let calls = 0;
   const apply = (request: ForwardRequest): ForwardAnswer => {
@@ -26,7 +26,7 @@ function setUp(isLost: (call: number) => boolean = () => false) {
     if (admission.type === 'answered')
       return { type: 'done', index: admission.answer.index, bytes: admission.answer.bytes };
     const bytes = machine.apply(request.bytes, { index, term: 1, at: 0, random: () => 0 });
-    sessions.remember(entry, { threw: false, bytes });
+    sessions.cacheResult(entry, { threw: false, bytes });
     return { type: 'done', index, bytes };
   };
   const port = {
@@ -35,7 +35,7 @@ function setUp(isLost: (call: number) => boolean = () => false) {
       done(isLost(++calls) ? { type: 'unknown', reason: 'lost' } : response);
     },
   };
-  const client = new PromisingClient<Uint8Array, Uint8Array, Uint8Array, Uint8Array>({
+  const client = new AsyncClient<Uint8Array, Uint8Array, Uint8Array, Uint8Array>({
     port,
     clock,
     codec: bytesCodec,

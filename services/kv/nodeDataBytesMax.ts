@@ -1,6 +1,6 @@
 /** The default memory limit for a server's data. */
 import { totalmem } from 'node:os';
-import { type GroupFile, leastLimit } from '../nodeControlGroups.js';
+import { type CgroupFileReader, lowestCgroupLimit } from '../nodeControlGroups.js';
 
 /** Memory reserved for Node itself, its young generation and client buffers. */
 const processOverheadBytes = 256 * 1024 * 1024;
@@ -22,12 +22,12 @@ export function dataBytesMax(servers = 1, bytes = memoryBytes()): number {
 export function memoryBytes(root?: string): number {
   return Math.min(
     totalmem(),
-    leastLimit('memory', readMemoryLimit, root) ?? Number.POSITIVE_INFINITY,
+    lowestCgroupLimit('memory', readMemoryLimit, root) ?? Number.POSITIVE_INFINITY,
   );
 }
 
 /** Reads a cgroup's limit, in v2 or v1. Without a limit, v2 says "max" and v1 about 2^63. */
-function readMemoryLimit(readFile: GroupFile): number | undefined {
+function readMemoryLimit(readFile: CgroupFileReader): number | undefined {
   const text = readFile('memory.max') || readFile('memory.limit_in_bytes');
   return /^\d+\s*$/u.test(text) ? Number(text) : undefined;
 }

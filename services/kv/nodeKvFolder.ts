@@ -1,7 +1,7 @@
 /** Inspects and bootstraps the data folder of a key-value server. */
 import { readdir } from 'node:fs';
 import { join } from 'node:path';
-import { found } from '../../actors/founding.js';
+import { bootstrapStore } from '../../actors/founding.js';
 import { systemRandom } from '../../actors/random.js';
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { decodeIdentity, identityName } from '../../actors/store/wal/walIdentity.js';
@@ -111,7 +111,7 @@ export function foundKvServer(options: KvFounding, done: (error: Error | undefin
       return store.close(() => done(new Error(`${folder} holds ${existing} already`)));
     }
     const identityOptions = { clusterId: cluster, serverId: id, servers };
-    found(store, identityOptions, systemRandom(), (bootstrapError) =>
+    bootstrapStore(store, identityOptions, systemRandom(), (bootstrapError) =>
       store.close(() => done(bootstrapError)),
     );
   });

@@ -24,8 +24,8 @@ import type { Status } from '../../actors/observing/status.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
 import { parseAddress } from '../../actors/transport/address.js';
 import type { ServerId } from '../../machines/entry.js';
-import { addressesOf, replaces, type ShardConfiguration } from '../shards/shardConfiguration.js';
-import { openDoor } from './checkRedisAuth.js';
+import { addressesOf, type ShardConfiguration, supersedes } from '../shards/shardConfiguration.js';
+import { checkRedisAuth } from './checkRedisAuth.js';
 import { firstGroup } from './hosting/groupName.js';
 import { GroupReconciler } from './hosting/groupReconciler.js';
 import { RemoteMemory } from './hosting/groupsMemory.js';
@@ -137,7 +137,7 @@ class NodeKvServer implements KvServer {
   }
 
   start(done: OnDone): void {
-    const authError = openDoor(this.#options);
+    const authError = checkRedisAuth(this.#options);
     if (authError !== undefined) return queueMicrotask(() => done(new Error(authError)));
     const start = (group: KvGroupServer, started: OnDone) => group.start(started);
     forEachConcurrently(this.#groups, start, (error) => {
@@ -296,7 +296,7 @@ class NodeKvServer implements KvServer {
 
 /** Returns the newest of several plans. */
 function newestPlan(plans: readonly ShardConfiguration[]): ShardConfiguration {
-  return plans.reduce((best, plan) => (replaces(plan, best) ? plan : best));
+  return plans.reduce((best, plan) => (supersedes(plan, best) ? plan : best));
 }
 
 /** The Redis address to announce. For a wildcard host, it uses the host of the Raft address. */

@@ -43,7 +43,7 @@ function linesIn(file: number): Line[] {
 }
 
 /** All positions at which a bad record can be injected. */
-export const inputPlaces = [...texts.keys()].flatMap((file) =>
+export const inputPositions = [...texts.keys()].flatMap((file) =>
   [...linesIn(file).keys()].map((line) => ({ file, line })),
 );
 

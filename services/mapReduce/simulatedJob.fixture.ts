@@ -3,7 +3,7 @@
  */
 import { createActor, type SnapshotFrom } from 'xstate';
 import type { FaultWindow } from '../../sim/faults/fault.js';
-import { type Program, SimulatedFronts } from '../recipes/simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from '../recipes/simulatedFronts.fixture.js';
 import type { Assignment } from './job/assignment.js';
 import { board } from './job/board.js';
 import { examplePlan } from './job/examplePlan.fixture.js';
@@ -20,7 +20,7 @@ import {
 import { workOn } from './worker.js';
 
 /** A fault of one worker, at a virtual time in ms. */
-export type Mishap =
+export type WorkerFault =
   /** The worker dies, and a fresh one replaces it soon after. */
   | { readonly kind: 'dies'; readonly worker: number; readonly at: number }
   | {
@@ -35,7 +35,7 @@ export type Mishap =
 export interface JobSchedule {
   readonly seed: number;
   readonly windows: readonly FaultWindow[];
-  readonly mishaps: readonly Mishap[];
+  readonly mishaps: readonly WorkerFault[];
   /** The durations of successive attempts, in virtual ms. The list is used cyclically. */
   readonly workMs: readonly number[];
   /** Records that make the map function fail. `isSkipping` says whether to skip them. */
@@ -63,7 +63,7 @@ const reduceCount = 3;
 const attemptsMax = 12;
 
 /** Checks the invariants of a finished job. Returns a one-line violation, if any. */
-export function jobFlaw(
+export function checkJob(
   { state, context, lines, changed }: SimulatedEnd,
   { bad = [], isSkipping = false }: Pick<JobSchedule, 'bad' | 'isSkipping'> = {},
 ): string | undefined {
@@ -103,7 +103,7 @@ export async function simulateJob(
   { seed, windows, mishaps, workMs, bad = [], isSkipping = false }: JobSchedule,
   { untilMs = 60_000, machine = job }: { untilMs?: number; machine?: typeof job } = {},
 ): Promise<SimulatedEnd> {
-  const world = new SimulatedFronts({ job: machine, board }, { seed, windows });
+  const world = new SimulatedClients({ job: machine, board }, { seed, windows });
   const files = new SimulatedFiles(bad);
   const done = { mapping: 0, reducing: 0, publishing: 0 };
   const workers: { program: Program; tokens: number[] }[] = [];
@@ -133,10 +133,10 @@ export async function simulateJob(
     world.clock.schedule(fault.at, () => {
       const { program, tokens } = workers[fault.worker % workerCount]!;
       if (fault.kind === 'stands') {
-        program.stand();
-        world.clock.schedule(world.nowMs + fault.dur, () => program.goOn());
+        program.pause();
+        world.clock.schedule(world.nowMs + fault.dur, () => program.resume());
       } else if (fault.kind === 'dies') {
-        program.die();
+        program.kill();
         world.clock.schedule(world.nowMs + 100, () => startWorker(fault.worker % workerCount));
       } else {
         for (const token of tokens) sendOnce(program, { type: 'report', token });

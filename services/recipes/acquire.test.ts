@@ -6,7 +6,7 @@ import { type AcquireOptions, acquire, type Grant, tryAcquire } from './acquire.
 import { LeaseLost } from './lease.js';
 import { ScriptedClock } from './scriptedClock.fixture.js';
 import { lock, type Semaphore, semaphore, waitersMax } from './semaphore.js';
-import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from './simulatedFronts.fixture.js';
 
 const times = { leaseMs: 600, marginMs: 150 };
 
@@ -16,7 +16,7 @@ function acquireLock(program: Program, options: AcquireOptions = {}): Promise<Gr
 
 describe('a lock', () => {
   it('has one holder, who keeps it while it runs', async () => {
-    const cluster = new SimulatedFronts({ lock });
+    const cluster = new SimulatedClients({ lock });
     const [first, other] = [cluster.program(), cluster.program()];
     const firstGrant = acquireLock(first);
     await cluster.runUntil(1_000);
@@ -37,7 +37,7 @@ describe('a lock', () => {
   });
 
   it('passes to the next waiter when the lease of a dead holder expires', async () => {
-    const cluster = new SimulatedFronts({ lock });
+    const cluster = new SimulatedClients({ lock });
     const [holder, other] = [cluster.program(), cluster.program()];
     const firstGrant = acquireLock(holder);
     await cluster.runUntil(1_000);
@@ -47,7 +47,7 @@ describe('a lock', () => {
       grantedMs = cluster.nowMs;
     });
     await cluster.runUntil(1_500);
-    holder.die();
+    holder.kill();
     await cluster.runUntil(3_000);
     expect(grantedMs).toBeGreaterThan(1_500);
     expect(grantedMs).toBeLessThan(1_500 + 600 + 300);
@@ -55,7 +55,7 @@ describe('a lock', () => {
 
   it('aborts the grant before the lease expires if no renewal is confirmed', async () => {
     const outage: FaultWindow = { at: 1_200, dur: 5_000, fault: { kind: 'crashAll', everyMs: 0 } };
-    const cluster = new SimulatedFronts({ lock }, { windows: [outage] });
+    const cluster = new SimulatedClients({ lock }, { windows: [outage] });
     const firstGrant = acquireLock(cluster.program());
     await cluster.runUntil(1_000);
     const grant = await firstGrant;
@@ -67,7 +67,7 @@ describe('a lock', () => {
   });
 
   it('is not granted by tryAcquire while it is held', async () => {
-    const cluster = new SimulatedFronts({ lock });
+    const cluster = new SimulatedClients({ lock });
     const [holder, other] = [cluster.program(), cluster.program()];
     const firstGrant = acquireLock(holder);
     await cluster.runUntil(1_000);
@@ -78,7 +78,7 @@ describe('a lock', () => {
   });
 
   it('drops a waiter whose signal aborts, and rejects with the reason', async () => {
-    const cluster = new SimulatedFronts({ lock });
+    const cluster = new SimulatedClients({ lock });
     const [holder, other, third] = [cluster.program(), cluster.program(), cluster.program()];
     const firstGrant = acquireLock(holder);
     await cluster.runUntil(1_000);
@@ -98,7 +98,7 @@ describe('a lock', () => {
   });
 
   it('rejects a waiter when the queue is full', async () => {
-    const cluster = new SimulatedFronts({ lock });
+    const cluster = new SimulatedClients({ lock });
     const program = cluster.program();
     const waiter = { type: 'acquire', holder: 'w', leaseMs: 60_000, mayWait: true } as const;
     for (let n = 0; n <= waitersMax; n++) {
@@ -110,7 +110,7 @@ describe('a lock', () => {
   });
 
   it('rejects invalid durations and permit counts', async () => {
-    const program = new SimulatedFronts({ lock }).program();
+    const program = new SimulatedClients({ lock }).program();
     await expect(acquireLock(program, { leaseMs: 1.5 })).rejects.toThrow('leaseMs: 1.5');
     await expect(acquireLock(program, { leaseMs: 100, marginMs: 60 })).rejects.toThrow(
       'marginMs: 60',

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { counter, counterOf } from './counter.js';
 import { map, mapOf } from './map.js';
-import { SimulatedFronts } from './simulatedFronts.fixture.js';
+import { SimulatedClients } from './simulatedFronts.fixture.js';
 
-const cluster = new SimulatedFronts({ map, counter });
+const cluster = new SimulatedClients({ map, counter });
 const [alice, bob] = [cluster.program(), cluster.program()];
 const run = async <T>(promise: Promise<T>, ms = 600): Promise<T> => {
   await cluster.runUntil(cluster.nowMs + ms);

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import { acquire, type Grant } from './acquire.js';
 import { lock, type Semaphore } from './semaphore.js';
-import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from './simulatedFronts.fixture.js';
 
 const times = { leaseMs: 600, marginMs: 150 };
 
@@ -37,9 +37,9 @@ class Contest {
   highestToken = 0;
   readonly rejectedTokens: number[] = [];
   handovers = 0;
-  readonly #cluster: SimulatedFronts;
+  readonly #cluster: SimulatedClients;
 
-  constructor(cluster: SimulatedFronts) {
+  constructor(cluster: SimulatedClients) {
     this.#cluster = cluster;
   }
 
@@ -83,7 +83,7 @@ describe('the holder of a lock', () => {
     );
     await fc.assert(
       fc.asyncProperty(scenario, async ([programFaults, windows, seed]) => {
-        const cluster = new SimulatedFronts({ lock }, { windows, seed });
+        const cluster = new SimulatedClients({ lock }, { windows, seed });
         const contest = new Contest(cluster);
         const programs = [cluster.program(), cluster.program(), cluster.program()];
         for (const program of programs) void contest.enter(program).catch(() => {});
@@ -91,10 +91,10 @@ describe('the holder of a lock', () => {
           const program = programs[programIndex]!;
           const { clock } = cluster;
           clock.schedule(at, () => {
-            if (kind === 'die') return program.die();
+            if (kind === 'die') return program.kill();
             if (kind === 'release') return void contest.holding.get(program)?.release();
-            program.stand();
-            clock.schedule(forMs, () => program.goOn());
+            program.pause();
+            clock.schedule(forMs, () => program.resume());
           });
         }
         await cluster.runUntil(5_000, () => expect(contest.believers).toBeLessThan(2));
@@ -110,13 +110,13 @@ describe('the holder of a lock', () => {
   it('is not the only holder if server clocks run far too fast, but is fenced off', async () => {
     const fault = (server: number) => ({ kind: 'drift', server, percent: 200 }) as const;
     const windows = [0, 1, 2].map((server) => ({ at: 1_290, dur: 9_000, fault: fault(server) }));
-    const cluster = new SimulatedFronts({ lock }, { windows });
+    const cluster = new SimulatedClients({ lock }, { windows });
     const contest = new Contest(cluster);
     const [alice, bob] = [cluster.program(), cluster.program()];
     void contest.enter(alice).catch(() => {});
     await cluster.runUntil(1_280);
     const held = contest.holding.get(alice)!;
-    alice.stand();
+    alice.pause();
     await cluster.runUntil(1_300);
     void contest.enter(bob).catch(() => {});
     let believersMax = 0;
@@ -124,7 +124,7 @@ describe('the holder of a lock', () => {
       believersMax = Math.max(believersMax, contest.believers);
     });
     expect(believersMax).toBe(2);
-    alice.goOn();
+    alice.resume();
     await cluster.runUntil(3_000);
     expect(contest.highestToken).toBeGreaterThan(held.token);
     expect(contest.rejectedTokens).toContain(held.token);

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import { type Queue, queue } from './queue.js';
 import { queueOf } from './queueOf.js';
-import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from './simulatedFronts.fixture.js';
 
 describe('a queue', () => {
-  const cluster = new SimulatedFronts({ queue });
+  const cluster = new SimulatedClients({ queue });
   const [producer, alice, bob] = [cluster.program(), cluster.program(), cluster.program()];
   const queueAt = (program: typeof alice, key: string) =>
     queueOf<string>(program.logic<Queue>('queue', key));
@@ -42,11 +42,11 @@ describe('a queue', () => {
     const redelivery = queueAt(bob, 'c').take(options(bob));
     await cluster.runUntil(cluster.nowMs + 3_000);
     expect(item.signal.aborted).toBe(false);
-    alice.stand();
+    alice.pause();
     await cluster.runUntil(cluster.nowMs + 1_500);
     const second = await run(redelivery);
     expect([second.value, second.attempts]).toEqual(['job', 1]);
-    alice.goOn();
+    alice.resume();
     await cluster.runUntil(cluster.nowMs + 400);
     expect(item.signal.aborted).toBe(true);
     await expect(run(item.acknowledge())).rejects.toThrow(`under token ${item.token}`);
@@ -81,7 +81,7 @@ describe('a queue', () => {
 
   it('gets each item acknowledged exactly once despite crashes and pauses', async () => {
     const crash: FaultWindow = { at: 1_500, dur: 500, fault: { kind: 'crash', server: 'leader' } };
-    const faultyCluster = new SimulatedFronts({ queue }, { windows: [crash] });
+    const faultyCluster = new SimulatedClients({ queue }, { windows: [crash] });
     const client = queueOf<number>(faultyCluster.program().logic<Queue>('queue'));
     const items = [1, 2, 3, 4, 5, 6, 7, 8];
     for (const item of items) void client.push(item);
@@ -100,10 +100,10 @@ describe('a queue', () => {
     const consumers = [faultyCluster.program(), faultyCluster.program(), faultyCluster.program()];
     for (const consumer of consumers) void work(consumer);
     await faultyCluster.runUntil(900);
-    consumers[0]!.die();
-    consumers[1]!.stand();
+    consumers[0]!.kill();
+    consumers[1]!.pause();
     await faultyCluster.runUntil(2_500);
-    consumers[1]!.goOn();
+    consumers[1]!.resume();
     await faultyCluster.runUntil(6_000);
     expect(done.toSorted((a, b) => a - b)).toEqual(items);
   });

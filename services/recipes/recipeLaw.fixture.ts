@@ -4,7 +4,7 @@ import type { AppliedEntry, StateMachine } from '../../actors/applying/stateMach
 import type { Applied } from '../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { Law, Watch } from '../../sim/law.js';
-import type { InstanceAnswer, InstanceCommand } from '../replicated/instanceCommand.js';
+import type { InstanceCommand, InstanceResult } from '../replicated/instanceCommand.js';
 import { unpack } from '../replicated/packing/pack.js';
 import { replicate } from '../replicated/replicate.js';
 import { beginningMs } from './events.fixture.js';
@@ -107,7 +107,7 @@ export function checkLog(
 }
 
 function outcomeOf(
-  server: StateMachine<any, InstanceAnswer, any, any>,
+  server: StateMachine<any, InstanceResult, any, any>,
   command: object,
   entry: AppliedEntry,
 ): Applied['outcome'] {
@@ -118,7 +118,7 @@ function outcomeOf(
   }
 }
 
-function contextOf({ snapshot }: InstanceAnswer): unknown {
+function contextOf({ snapshot }: InstanceResult): unknown {
   return unpack(snapshot.context, 'context');
 }
 
@@ -126,11 +126,11 @@ function contextOf({ snapshot }: InstanceAnswer): unknown {
 function resultOf(
   outcome: Applied['outcome'],
   index: number,
-): InstanceAnswer | 'threw' | undefined {
+): InstanceResult | 'threw' | undefined {
   if (outcome.type === 'threw') return 'threw';
-  if (outcome.type === 'done') return outcome.value as InstanceAnswer;
+  if (outcome.type === 'done') return outcome.value as InstanceResult;
   if (outcome.type !== 'answered' || outcome.answer.index !== index) return undefined;
-  return outcome.answer.threw ? 'threw' : (decodeJson(outcome.answer.bytes) as InstanceAnswer);
+  return outcome.answer.threw ? 'threw' : (decodeJson(outcome.answer.bytes) as InstanceResult);
 }
 
 function decodeJson(bytes: Uint8Array): unknown {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type Cron, cron } from './cron.js';
 import { beginningMs } from './events.fixture.js';
 import { every, type Run, type RunCronOptions, runCron, type Work } from './runCron.js';
-import { type Program, SimulatedFronts } from './simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from './simulatedFronts.fixture.js';
 
 function start(program: Program, work: Work, options: Partial<RunCronOptions> = {}) {
   const { clock } = program;
@@ -12,7 +12,7 @@ function start(program: Program, work: Work, options: Partial<RunCronOptions> = 
 
 /** Starts two runners of the same job, and records every run. */
 function startTwoRunners(
-  cluster: SimulatedFronts,
+  cluster: SimulatedClients,
   work: (program: Program, run: Run) => Promise<void> | void,
   options: Partial<RunCronOptions> = {},
 ) {
@@ -35,7 +35,7 @@ const noop = () => {};
 
 describe('a job', () => {
   it('runs at each tick, on one server', async () => {
-    const cluster = new SimulatedFronts({ cron });
+    const cluster = new SimulatedClients({ cron });
     const { runs } = startTwoRunners(cluster, noop);
     await cluster.runUntil(4_200);
     const ticks = runs.map(({ tick }) => tick);
@@ -46,9 +46,9 @@ describe('a job', () => {
   });
 
   it('continues when a runner dies, and does not repeat its tick', async () => {
-    const cluster = new SimulatedFronts({ cron });
+    const cluster = new SimulatedClients({ cron });
     const { programs, runs } = startTwoRunners(cluster, (program, { tickMs }) => {
-      if (tickMs === beginningMs + 2_000) program.die();
+      if (tickMs === beginningMs + 2_000) program.kill();
     });
     await cluster.runUntil(5_200);
     const at2000 = runs.filter(({ tick }) => tick === 2_000);
@@ -60,12 +60,12 @@ describe('a job', () => {
   });
 
   it('repeats the tick of a dead runner under a new token with atLeastOnce', async () => {
-    const cluster = new SimulatedFronts({ cron });
+    const cluster = new SimulatedClients({ cron });
     let hasDied = false;
     const kill = (program: Program, { tickMs }: Run) => {
       if (hasDied || tickMs !== beginningMs + 2_000) return;
       hasDied = true;
-      program.die();
+      program.kill();
     };
     const { runs } = startTwoRunners(cluster, kill, { delivery: 'atLeastOnce' });
     await cluster.runUntil(4_200);
@@ -76,7 +76,7 @@ describe('a job', () => {
   });
 
   it('repeats a tick whose work threw with atLeastOnce', async () => {
-    const cluster = new SimulatedFronts({ cron });
+    const cluster = new SimulatedClients({ cron });
     const [alice, bob] = [cluster.program(), cluster.program()];
     let failedMs = 0;
     const fail = ({ tickMs }: Run) => {
@@ -95,7 +95,7 @@ describe('a job', () => {
   });
 
   it('declines a tick whose claim was in flight when the runner was aborted', async () => {
-    const cluster = new SimulatedFronts({ cron });
+    const cluster = new SimulatedClients({ cron });
     const [alice, bob] = [cluster.program(), cluster.program()];
     const ticks: (number | string)[] = [];
     const abortController = new AbortController();
@@ -116,7 +116,7 @@ describe('a job', () => {
   it('covers missed ticks with one run, or skips them', async () => {
     const ticksOf = async (missed: 'once' | 'skip') => {
       const outage = { at: 1_700, dur: 1_500, fault: { kind: 'crashAll', everyMs: 0 } } as const;
-      const cluster = new SimulatedFronts({ cron }, { windows: [outage] });
+      const cluster = new SimulatedClients({ cron }, { windows: [outage] });
       const { runs } = startTwoRunners(cluster, noop, { missed, graceMs: 100, leaseMs: 300 });
       await cluster.runUntil(5_700);
       return runs.map(({ tick }) => tick).filter((tick) => tick > 1_500);
@@ -132,7 +132,7 @@ describe('a job', () => {
   });
 
   it('never overlaps with itself, however long a run takes', async () => {
-    const cluster = new SimulatedFronts({ cron });
+    const cluster = new SimulatedClients({ cron });
     let [running, runningMax] = [0, 0];
     const { runs } = startTwoRunners(cluster, async (program) => {
       runningMax = Math.max(runningMax, ++running);
@@ -145,7 +145,7 @@ describe('a job', () => {
   });
 
   it('waits for log time where a server’s own clock is ahead', async () => {
-    const cluster = new SimulatedFronts({ cron });
+    const cluster = new SimulatedClients({ cron });
     const { programs, runs } = startTwoRunners(cluster, noop);
     programs[0].time.jump(400, noop);
     const delaysMs: number[] = [];
@@ -157,7 +157,7 @@ describe('a job', () => {
   });
 
   it('resolves on abort, and rejects if its work throws', async () => {
-    const cluster = new SimulatedFronts({ cron });
+    const cluster = new SimulatedClients({ cron });
     const [alice, bob] = [cluster.program(), cluster.program()];
     const abortController = new AbortController();
     const aborted = start(alice, noop, { signal: abortController.signal });

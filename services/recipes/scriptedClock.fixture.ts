@@ -1,13 +1,13 @@
 /** Test fixture: a manually advanced clock. */
 import type { Clock } from '../../actors/time/clock.js';
-import { rightClock } from '../../sim/time/rightClock.js';
+import { exactClock } from '../../sim/time/rightClock.js';
 import { VirtualClock } from '../../sim/time/virtualClock.js';
 import { flushPromises } from './simulatedFronts.fixture.js';
 
 /** Time advances only in `advance`, which lets promises settle after each timer. */
 export class ScriptedClock {
   readonly #virtual = new VirtualClock();
-  readonly clock: Clock = rightClock(this.#virtual);
+  readonly clock: Clock = exactClock(this.#virtual);
 
   get nowMs(): number {
     return this.#virtual.nowMs;

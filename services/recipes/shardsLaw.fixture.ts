@@ -2,7 +2,7 @@
 
 import type { Law } from '../../sim/law.js';
 import type { ShardsEvent } from '../shards/nextConfiguration.js';
-import { ownerOf, shardsOfEach } from '../shards/shardRanges.js';
+import { countShardsByGroup, ownerOf } from '../shards/shardRanges.js';
 import type { ShardsContext } from '../shards/shards.js';
 import { type EventCheck, recipeLaw } from './recipeLaw.fixture.js';
 
@@ -21,7 +21,7 @@ export function shardsLaw(machine: string, count: number): Law {
         const previous = before?.latest;
         if (number !== (previous?.number ?? 0) + 1)
           return `number ${number} follows ${previous?.number}`;
-        const counts = names.map((name) => shardsOfEach(ranges).get(name) ?? 0);
+        const counts = names.map((name) => countShardsByGroup(ranges).get(name) ?? 0);
         const owned = counts.reduce((sum, shardCount) => sum + shardCount, 0);
         if (owned !== (names.length === 0 ? 0 : count)) return `${owned} shards have an owner`;
         if (event.type === 'move') {

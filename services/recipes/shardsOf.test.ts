@@ -3,16 +3,16 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
-import { ownerOf, shardsOfEach } from '../shards/shardRanges.js';
+import { countShardsByGroup, ownerOf } from '../shards/shardRanges.js';
 import { shards } from '../shards/shards.js';
 import { shardsOf } from './shardsOf.js';
-import { SimulatedFronts } from './simulatedFronts.fixture.js';
+import { SimulatedClients } from './simulatedFronts.fixture.js';
 
 const machine = shards(10);
 
 /** Starts a new cluster with clients of one controller. */
 function startController(programs = 1) {
-  const cluster = new SimulatedFronts({ shards: machine });
+  const cluster = new SimulatedClients({ shards: machine });
   const controllers = Array.from({ length: programs }, () =>
     shardsOf(cluster.program().logic<typeof machine>('shards')),
   );
@@ -28,7 +28,7 @@ const groups = (...names: string[]) => Object.fromEntries(names.map((g) => [g, s
 
 function expectBalanced({ groups: present, ranges }: ShardConfiguration, ...names: string[]) {
   expect(Object.keys(present).sort()).toEqual(names.sort());
-  const counts = names.map((name) => shardsOfEach(ranges).get(name) ?? 0);
+  const counts = names.map((name) => countShardsByGroup(ranges).get(name) ?? 0);
   expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
   expect(ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0)).toBe(10);
 }

@@ -3,11 +3,11 @@
  * clock and client, and can be paused, resumed or killed.
  */
 import type { AnyStateMachine } from 'xstate';
-import { PromisingClient } from '../../actors/client/promisingClient.js';
+import { AsyncClient } from '../../actors/client/promisingClient.js';
 import type { RequestPort } from '../../actors/client/sessionClient.js';
 import type { Clock } from '../../actors/time/clock.js';
 import { ClientPort } from '../../sim/clients/clientPort.js';
-import { simulatedClients } from '../../sim/clients/sessionClients.js';
+import { simulatedClientSettings } from '../../sim/clients/sessionClients.js';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import { benign } from '../../sim/schedule.js';
 import { Simulation } from '../../sim/simulation.js';
@@ -17,7 +17,7 @@ import { replicate } from '../replicated/replicate.js';
 import { type ReplicatedLogic, replicatedLogic } from '../replicated/replicatedLogic.js';
 
 /** A simulated cluster and its client programs. */
-export class SimulatedFronts {
+export class SimulatedClients {
   readonly #simulation: Simulation<any, any>;
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
   readonly #programs: Program[] = [];
@@ -88,7 +88,7 @@ export class Program {
   /** The program's clock, which may jump and drift. */
   readonly time: LocalTime;
   readonly clock: Clock;
-  readonly client: PromisingClient<any, any, any, any>;
+  readonly client: AsyncClient<any, any, any, any>;
   readonly #machines: Readonly<Record<string, AnyStateMachine>>;
   readonly #onRun: () => void;
   #state: 'running' | 'paused' | 'dead' = 'running';
@@ -106,7 +106,7 @@ export class Program {
     this.#machines = machines;
     this.#onRun = onRun;
     const schedule = (ms: number, run: () => void) => {
-      const timer = clock.schedule(time.virtual(ms), () => this.#deliver(run));
+      const timer = clock.schedule(time.toVirtualMs(ms), () => this.#deliver(run));
       return () => {
         timer.run = undefined;
       };
@@ -117,7 +117,7 @@ export class Program {
       schedule,
       defer: (run) => void schedule(0, run),
     };
-    this.client = new PromisingClient({
+    this.client = new AsyncClient({
       port: {
         request: (request, done) => {
           if (this.#state === 'dead') return;
@@ -125,7 +125,7 @@ export class Program {
         },
       },
       clock: this.clock,
-      settings: simulatedClients,
+      settings: simulatedClientSettings,
     });
   }
 
@@ -139,11 +139,11 @@ export class Program {
   }
 
   /** Pauses the program, like SIGSTOP. */
-  stand(): void {
+  pause(): void {
     if (this.#state === 'running') this.#state = 'paused';
   }
 
-  goOn(): void {
+  resume(): void {
     if (this.#state !== 'paused') return;
     this.#state = 'running';
     const waiting = this.#waiting;
@@ -152,7 +152,7 @@ export class Program {
   }
 
   /** Kills the program without notifying the servers. */
-  die(): void {
+  kill(): void {
     this.#state = 'dead';
   }
 

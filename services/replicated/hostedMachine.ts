@@ -10,19 +10,19 @@
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import {
   activeNodes,
+  type BuiltInActionParams,
+  builtInActionTypes,
+  type ExecutedAction,
   inertScope,
-  type OwnParams,
-  ownActions,
-  type Performed,
   reconfigured,
 } from '../../machines/xstateInternals.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
-import { type PackedState, packSnapshot, resolvedSnapshot } from './packing/packedState.js';
+import { type PackedState, packSnapshot, resolveSnapshot } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import { areTrapsEnabled, NotDeterministic, withTraps } from './sandbox/platformTraps.js';
 import type { Activity } from './state/instance.js';
 import { invocationsOf, type Work } from './validation/invocations.js';
-import { onOccasion, type StepContext } from './validation/stepContext.js';
+import { type StepContext, withStepContext } from './validation/stepContext.js';
 
 export interface HostedMachineOptions {
   readonly name: string;
@@ -93,7 +93,7 @@ export class HostedMachine {
     event: EventObject,
     stepContext: StepContext,
   ): StepResult | undefined {
-    const before = resolvedSnapshot(this.#machine, state);
+    const before = resolveSnapshot(this.#machine, state);
     return this.#step(stepContext, () => {
       const after = this.#machine.transition(before, event, this.#scope);
       const hasEffects = this.#emitted.length + this.#timers.length + this.#started.length > 0;
@@ -104,7 +104,7 @@ export class HostedMachine {
   /** Whether this machine can resolve `state`. */
   hasState(state: PackedState): boolean {
     try {
-      resolvedSnapshot(this.#machine, state);
+      resolveSnapshot(this.#machine, state);
       return true;
     } catch {
       return false;
@@ -131,7 +131,7 @@ export class HostedMachine {
       invocations = this.#activeInvocations(snapshot);
       return packSnapshot(snapshot, (id) => this.#invocationIds.has(id));
     };
-    const state = onOccasion(
+    const state = withStepContext(
       stepContext,
       this.#areTrapsEnabled(stepContext) ? () => withTraps(runAndPack) : runAndPack,
     );
@@ -153,21 +153,21 @@ export class HostedMachine {
     return activeNodes(snapshot).flatMap((node) => node.invoke.map(({ id }) => id));
   }
 
-  #recordAction({ type, params }: Performed): void {
-    const actionParams = params as OwnParams;
+  #recordAction({ type, params }: ExecutedAction): void {
+    const actionParams = params as BuiltInActionParams;
     switch (type) {
-      case ownActions.assign:
-      case ownActions.enqueueActions:
+      case builtInActionTypes.assign:
+      case builtInActionTypes.enqueueActions:
       // An activity ends with its state, which `#activeInvocations` detects.
-      case ownActions.stopChild:
+      case builtInActionTypes.stopChild:
         return;
-      case ownActions.spawnChild:
+      case builtInActionTypes.spawnChild:
         return this.#invoke(actionParams);
-      case ownActions.emit:
+      case builtInActionTypes.emit:
         return this.#emit(actionParams.event);
-      case ownActions.raise:
+      case builtInActionTypes.raise:
         return this.#armTimer(actionParams);
-      case ownActions.cancel:
+      case builtInActionTypes.cancel:
         this.#timers.push({ type: 'cancel', id: actionParams.sendId });
         return;
       default:
@@ -183,7 +183,7 @@ export class HostedMachine {
     this.#emitted.push(event as EventObject);
   }
 
-  #invoke({ id = '', src: source, input }: OwnParams): void {
+  #invoke({ id = '', src: source, input }: BuiltInActionParams): void {
     if (!this.#activityFunctions.has(source) || !this.#invocationIds.has(id)) {
       throw new Error(`child actor ${id} would run on every server; invoke an activity()`);
     }
@@ -192,7 +192,7 @@ export class HostedMachine {
   }
 
   /** Records a delayed `raise`. XState handles an undelayed one within the step. */
-  #armTimer({ event, id, delay }: OwnParams): void {
+  #armTimer({ event, id, delay }: BuiltInActionParams): void {
     if (delay === undefined) return;
     const { delayMsMax } = limits;
     if (!(delay <= delayMsMax))
@@ -295,7 +295,7 @@ function describeDifference(first: StepResult | undefined, second: StepResult | 
 /** Returns an inert actor scope whose `self.send` and `self.getSnapshot` throw. */
 function restrictedScope(
   machine: AnyStateMachine,
-  perform: (action: Performed) => void,
+  perform: (action: ExecutedAction) => void,
 ): AnyActorScope {
   const scope = inertScope(machine, undefined, perform);
   const forbid = (name: string) => (): never => {

@@ -22,7 +22,7 @@ export interface ReleaseTag {
 }
 
 /** The state of an instance after an event. */
-export interface InstanceAnswer extends InstanceView {
+export interface InstanceResult extends InstanceView {
   /** The log index of the event. */
   readonly index: number;
 }

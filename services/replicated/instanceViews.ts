@@ -1,5 +1,5 @@
 /** The read side of the instances: their states in the log's version of the machines. */
-import type { Update } from './changes/watchable.js';
+import type { InstanceUpdate } from './changes/watchable.js';
 import { Watchers } from './changes/watchers.js';
 import type { InstanceView, ReleaseTag } from './instanceCommand.js';
 import { type PackedState, parseState } from './packing/packedState.js';
@@ -57,7 +57,7 @@ export class InstanceViews {
     return { version: instance.version, snapshot: this.#stateOf(instance), ...this.releaseTag };
   }
 
-  updateOf(address: string): Update {
+  updateOf(address: string): InstanceUpdate {
     const instance = this.#store.get(address);
     const state = instance === undefined ? undefined : this.#stateForWatchers(instance);
     const version = instance?.version ?? this.#store.version;

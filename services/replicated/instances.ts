@@ -11,11 +11,11 @@ import type { LeaveOffice, Office } from '../../actors/applying/office.js';
 import {
   type AppliedEntry,
   CannotApply,
-  type Restoring,
+  type IncrementalRestore,
   type StateMachine,
 } from '../../actors/applying/stateMachine.js';
 import type { FailedInstance, Failures } from '../../actors/failures.js';
-import { ActivityRunner, type DoWork } from './activities/activityRunner.js';
+import { type ActivityExecutor, ActivityRunner } from './activities/activityRunner.js';
 import { claimActivities, type PendingActivity } from './activities/claims.js';
 import {
   type OperatorCommand,
@@ -24,17 +24,17 @@ import {
 } from './activities/systemCommand.js';
 import { ChangeFeed, validateAfter } from './changes/changeFeed.js';
 import {
+  type InstanceUpdate,
   type LocalQuery,
   localInstances,
-  type Update,
   type Watchable,
 } from './changes/watchable.js';
 import { describeFailure, listFailures } from './failure.js';
 import {
-  type InstanceAnswer,
   type InstanceChanges,
   type InstanceCommand,
   type InstanceQuery,
+  type InstanceResult,
   type InstanceView,
   resolveAddress,
 } from './instanceCommand.js';
@@ -58,12 +58,12 @@ export interface InstancesOptions extends InstanceStepsOptions {
   /** Interval between comparisons of the servers' state digests while the state changes. */
   readonly compareEveryMs: number;
   /** Runs activities. The default awaits their promises. */
-  readonly doWork?: DoWork | undefined;
+  readonly doWork?: ActivityExecutor | undefined;
 }
 
 type InstancesStateMachine = StateMachine<
   InstanceCommand | SystemCommand,
-  InstanceAnswer | { readonly index: number },
+  InstanceResult | { readonly index: number },
   InstanceQuery,
   InstanceView | InstanceChanges | undefined
 >;
@@ -88,14 +88,14 @@ export class Instances implements InstancesStateMachine, Watchable {
     this.#changes = new ChangeFeed(this.#steps);
   }
 
-  apply(command: InstanceCommand | SystemCommand, entry: AppliedEntry): InstanceAnswer {
+  apply(command: InstanceCommand | SystemCommand, entry: AppliedEntry): InstanceResult {
     const { index, at: logTimeMs } = entry;
     try {
       const systemCommand = parseSystemCommand(command);
       if (systemCommand === undefined) {
         return { index, ...this.#steps.send(command as InstanceCommand, index, logTimeMs) };
       }
-      return { index, ...this.#applySystemCommand(systemCommand, entry) } as InstanceAnswer;
+      return { index, ...this.#applySystemCommand(systemCommand, entry) } as InstanceResult;
     } finally {
       this.#digests.record(index, this.#steps.store.digest);
       this.#leaderTasks?.checks.schedule();
@@ -134,7 +134,7 @@ export class Instances implements InstancesStateMachine, Watchable {
     restoring.finish();
   }
 
-  beginRestore(): Restoring {
+  beginRestore(): IncrementalRestore {
     return new InstancesSnapshotReader(this.#options.releases, (store) => {
       this.#digests.clear();
       this.#steps.install(store);
@@ -185,7 +185,7 @@ export class Instances implements InstancesStateMachine, Watchable {
     return this.#changes.waitForChange(this.#addressOf(query), validateAfter(query), respond);
   }
 
-  observe(machine: string, key: string, listener: (update: Update) => void) {
+  observe(machine: string, key: string, listener: (update: InstanceUpdate) => void) {
     const address = this.#addressOf({ machine, key });
     listener(this.#steps.updateOf(address));
     return this.#steps.watchers.add(address, (_, update) => {
@@ -301,6 +301,6 @@ export class Instances implements InstancesStateMachine, Watchable {
 }
 
 /** Strips the events from a replayed change: they were delivered before the restart. */
-function withoutEvents(update: Update): Update {
+function withoutEvents(update: InstanceUpdate): InstanceUpdate {
   return { ...update, emitted: [], rejected: undefined };
 }

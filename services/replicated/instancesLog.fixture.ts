@@ -2,8 +2,8 @@
 import type { LeaveOffice } from '../../actors/applying/office.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import type { SystemCommand } from './activities/systemCommand.js';
-import type { Update } from './changes/watchable.js';
-import type { InstanceAnswer } from './instanceCommand.js';
+import type { InstanceUpdate } from './changes/watchable.js';
+import type { InstanceResult } from './instanceCommand.js';
 import { Instances } from './instances.js';
 import { replicate } from './replicate.js';
 import { encodeRelease, newestRules } from './rules.js';
@@ -30,8 +30,8 @@ export class InstancesLog {
     this.instances = createInstances('s1') as unknown as Instances;
   }
 
-  send(event: { type: string }, at = 0, key = 'k'): InstanceAnswer {
-    return this.apply({ machine: 'm', key, event }, at) as InstanceAnswer;
+  send(event: { type: string }, at = 0, key = 'k'): InstanceResult {
+    return this.apply({ machine: 'm', key, event }, at) as InstanceResult;
   }
 
   /** Applies any command as the next entry. */
@@ -95,8 +95,8 @@ export class InstancesLog {
     return this.instances.query({ machine: 'm', key })?.snapshot;
   }
 
-  watch(key = 'k'): Update[] {
-    const updates: Update[] = [];
+  watch(key = 'k'): InstanceUpdate[] {
+    const updates: InstanceUpdate[] = [];
     this.instances.observe('m', key, (update) => updates.push(update));
     return updates;
   }

@@ -8,7 +8,7 @@
  * - one line per instance: its address, version and metadata as JSON, a tab, and its state as JSON
  * - a trailer: `{"digest":"…"}`, the digest of all instances
  */
-import type { Restoring } from '../../actors/applying/stateMachine.js';
+import type { IncrementalRestore } from '../../actors/applying/stateMachine.js';
 import type { Packed } from './packing/pack.js';
 import type { Releases } from './releases.js';
 import { decodeRelease, encodeRelease } from './rules.js';
@@ -86,7 +86,7 @@ export class UnreadableSnapshot extends Error {
 }
 
 /** Restores a snapshot from chunks of any size. After an error, every call throws it again. */
-export class InstancesSnapshotReader implements Restoring {
+export class InstancesSnapshotReader implements IncrementalRestore {
   readonly #releases: Releases;
   readonly #onRestored: (store: InstanceStore) => void;
   readonly #lines = new LineReader(lineBytesMax, (line) => this.#readLine(line));

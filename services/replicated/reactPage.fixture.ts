@@ -9,7 +9,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { build, createLogger } from 'vite';
-import { patienceMs } from '../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../properties/support/eventually.js';
 
 const chromiumPath = [
   process.env['CHROMIUM'] ?? '/usr/bin/chromium',
@@ -88,7 +88,7 @@ export async function openPage({ files }: BuiltPage, query = ''): Promise<OpenPa
     const executablePath = chromiumPath!;
     browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
     const page = await browser.newPage();
-    page.setDefaultTimeout(patienceMs);
+    page.setDefaultTimeout(hangTimeoutMs);
     const problems: string[] = [];
     page.on('pageerror', (error) => problems.push(String(error)));
     page.on('console', (message) => {

@@ -9,7 +9,7 @@ import { pack, unpack } from './packing/pack.js';
 import { type PackedState, parseState } from './packing/packedState.js';
 import { areTrapsEnabled, withTraps } from './sandbox/platformTraps.js';
 import { type Instance, parseAddress } from './state/instance.js';
-import { onOccasion, type StepContext } from './validation/stepContext.js';
+import { type StepContext, withStepContext } from './validation/stepContext.js';
 
 /** An instance as an earlier version of the machines left it. */
 export interface OldInstance {
@@ -117,7 +117,7 @@ export function migrateState(
   };
   const run = () => packMigrated(migrate(old, from));
   const isTrapped = areTrapsEnabled(traps, stepContext.isSimulated);
-  return onOccasion(stepContext, isTrapped ? () => withTraps(run) : run);
+  return withStepContext(stepContext, isTrapped ? () => withTraps(run) : run);
 }
 
 function packMigrated({

@@ -37,10 +37,10 @@ import type { AnyStateMachine, EventFromLogic, InputFrom } from 'xstate';
 import type { MakeStateMachine, Surroundings } from '../../actors/applying/stateMachine.js';
 import type { CallOptions } from '../../actors/client/promisingClient.js';
 import type { ServerId } from '../../machines/entry.js';
-import type { DoWork } from './activities/activityRunner.js';
+import type { ActivityExecutor } from './activities/activityRunner.js';
 import type { ActorConnection } from './changes/follow.js';
 import { HostedMachine } from './hostedMachine.js';
-import { type InstanceAnswer, type InstanceView, resolveAddress } from './instanceCommand.js';
+import { type InstanceResult, type InstanceView, resolveAddress } from './instanceCommand.js';
 import { Instances } from './instances.js';
 import { NotPackable } from './packing/pack.js';
 import { type MachineRelease, type Migrate, Releases } from './releases.js';
@@ -101,7 +101,7 @@ export interface ReplicateOptions<Ms extends MachinesByName> {
 export interface Replicated<Ms extends MachinesByName>
   extends MakeStateMachine<
     ActorCommand<Ms>,
-    InstanceAnswer,
+    InstanceResult,
     ActorQuery<Ms>,
     InstanceView | undefined
   > {
@@ -217,10 +217,14 @@ function assertIntegerInRange(name: string, value: number, min: number, max: num
 }
 
 /** The key of a test-only option that replaces how activities are run. */
-export const doingWork = Symbol('how activities are done');
+export const activityExecutorOption = Symbol('how activities are done');
 
-function testOptions(options: object): { readonly doWork: DoWork | undefined } {
-  return { doWork: (options as { readonly [doingWork]?: DoWork })[doingWork] };
+function testOptions(options: object): { readonly doWork: ActivityExecutor | undefined } {
+  return {
+    doWork: (options as { readonly [activityExecutorOption]?: ActivityExecutor })[
+      activityExecutorOption
+    ],
+  };
 }
 
 /**

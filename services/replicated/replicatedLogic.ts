@@ -30,7 +30,7 @@ import type { CallOptions } from '../../actors/client/promisingClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReadOptions } from '../../actors/server.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
-import { observersOf, remembered } from '../../machines/xstateInternals.js';
+import { historyStateIds, observersOf } from '../../machines/xstateInternals.js';
 import type { OperatorCommand } from './activities/systemCommand.js';
 import {
   type ActorConnection,
@@ -38,11 +38,11 @@ import {
   type Subscriber,
   subscribeToInstance,
 } from './changes/follow.js';
-import type { Unsubscribe, Update } from './changes/watchable.js';
+import type { InstanceUpdate, Unsubscribe } from './changes/watchable.js';
 import type { HostedMachine } from './hostedMachine.js';
-import type { InstanceAnswer, ReleaseTag } from './instanceCommand.js';
+import type { InstanceResult, ReleaseTag } from './instanceCommand.js';
 import { type Packed, pack } from './packing/pack.js';
-import { type PackedState, resolvedSnapshot, unpackError } from './packing/packedState.js';
+import { type PackedState, resolveSnapshot, unpackError } from './packing/packedState.js';
 import { type MachineRelease, migrateState } from './releases.js';
 import { addressOf } from './state/instance.js';
 
@@ -97,7 +97,7 @@ export interface ReplicatedLogicOptions {
 
 /** Events that the proxy sends to its own actor. The `xstate.` prefix avoids clashes. */
 type InternalEvent =
-  | { readonly type: 'xstate.replicated.updated'; readonly update: Update }
+  | { readonly type: 'xstate.replicated.updated'; readonly update: InstanceUpdate }
   | {
       readonly type: 'xstate.replicated.refused';
       readonly event: EventObject;
@@ -189,7 +189,7 @@ class InstanceProxy {
 
   #applyUpdate(
     before: AnyMachineSnapshot,
-    update: Update,
+    update: InstanceUpdate,
     scope: AnyActorScope,
   ): AnyMachineSnapshot {
     const { state, emitted, rejected, isCompacted } = update;
@@ -228,7 +228,7 @@ class InstanceProxy {
     }
   }
 
-  async #execute(event: Packed, callOptions?: CallOptions): Promise<InstanceAnswer> {
+  async #execute(event: Packed, callOptions?: CallOptions): Promise<InstanceResult> {
     const { connection, hosted, key, release } = this.#options;
     const command = { machine: hosted.name, key, event, release: release.version };
     return connection.execute(command as never, callOptions);
@@ -237,7 +237,7 @@ class InstanceProxy {
   async #executeOperatorCommand(
     duty: OperatorCommand['duty'],
     callOptions?: CallOptions,
-  ): Promise<InstanceAnswer> {
+  ): Promise<InstanceResult> {
     const { connection } = this.#options;
     const result = await connection.execute({ duty, ...this.#query() } as never, callOptions);
     this.#versionMin = result.version;
@@ -294,7 +294,7 @@ class InstanceProxy {
   #resolve(state: PackedState): AnyMachineSnapshot {
     const { machine, hosted, key, release } = this.#options;
     try {
-      const snapshot = resolvedSnapshot(machine, state);
+      const snapshot = resolveSnapshot(machine, state);
       if (state.status !== 'error') return snapshot;
       return { ...snapshot, error: unpackError(snapshot.error) } as never;
     } catch (cause) {
@@ -376,7 +376,7 @@ interface PersistedSnapshot extends Omit<PackedState, 'context' | 'output' | 'hi
 function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
   const { status, value, context, output } = snapshot;
   const { error } = snapshot as { readonly error?: unknown };
-  const history = Object.entries(remembered(snapshot));
+  const history = Object.entries(historyStateIds(snapshot));
   const fields = {
     status,
     value: value as Packed,
@@ -396,7 +396,7 @@ function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
 function fromPersistedSnapshot(state: object): PackedState {
   const { children: _, historyValue, ...rest } = state as PersistedSnapshot;
   if (historyValue === undefined) return state as PackedState;
-  const history = remembered({ historyValue });
+  const history = historyStateIds({ historyValue });
   // Only a snapshot that never went through JSON has `toJSON`, and its values are unpacked.
   const values = Object.hasOwn(state, 'toJSON') ? packedValues(rest) : rest;
   return { ...rest, ...values, history } as PackedState;

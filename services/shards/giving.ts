@@ -5,7 +5,7 @@
  */
 import { setup } from 'xstate';
 
-export type GivingEvent =
+export type RebalanceEvent =
   /** The destination has responded and knows the plan. */
   | { readonly type: 'alive' }
   | { readonly type: 'silent' }
@@ -17,8 +17,8 @@ export type GivingEvent =
   | { readonly type: 'taken' | 'refused' }
   | { readonly type: 'wake' };
 
-export const givingMachine = setup({
-  types: { events: {} as GivingEvent },
+export const rebalanceMachine = setup({
+  types: { events: {} as RebalanceEvent },
   actions: {
     /** Sends the plan to the destination, as a liveness probe. */
     ask: () => {},

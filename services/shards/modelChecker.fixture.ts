@@ -1,6 +1,6 @@
 /** A small model checker, and a model of shard moves for it. */
 import type { ShardHolder } from './shardable.js';
-import type { TableOrder } from './shardOrder.js';
+import type { MoveCommand } from './shardOrder.js';
 import { type PackedShardTable, ShardTable } from './shardTable.js';
 
 export interface Model<World> {
@@ -142,7 +142,7 @@ export function* moveSteps<W extends World>(
   const withMover = (next: MoverState) =>
     ({ movers: world.movers.with(moveIndex, next) }) as unknown as Partial<W>;
   const apply = (
-    command: TableOrder,
+    command: MoveCommand,
     groupIndex: number,
     onResult: (verdict: string) => Partial<W>,
   ) =>

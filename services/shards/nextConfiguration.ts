@@ -12,13 +12,13 @@ import {
 } from './shardConfiguration.js';
 import {
   balanceShards,
+  clipRanges,
+  coalesceRanges,
   isOwnedBy,
-  joined,
   reassignRange,
   type ShardRange,
   type Shards,
-  within,
-  without,
+  subtractRange,
 } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
@@ -265,14 +265,17 @@ function recoverOwners(
   const sentToLost: (ShardRange & { readonly at: number })[] = [];
   for (const [group, { owned, open }] of Object.entries(reports)) {
     const toLost = open.filter(({ to }) => isGroupLost(plan, to));
-    for (const shards of toLost.reduce(without, owned)) missing = without(missing, shards);
+    for (const shards of toLost.reduce(subtractRange, owned))
+      missing = subtractRange(missing, shards);
     for (const { first, last, at } of toLost) sentToLost.push({ first, last, group, at });
   }
   const recovered: ShardRange[] = [];
   // A shard may have gone to a lost group more than once. The latest source has the newest data.
   for (const { at: _, ...range } of sentToLost.sort((a, b) => b.at - a.at)) {
-    recovered.push(...within(missing, range).map((shards) => ({ ...shards, group: range.group })));
-    missing = without(missing, range);
+    recovered.push(
+      ...clipRanges(missing, range).map((shards) => ({ ...shards, group: range.group })),
+    );
+    missing = subtractRange(missing, range);
   }
-  return joined([...recovered, ...missing]);
+  return coalesceRanges([...recovered, ...missing]);
 }

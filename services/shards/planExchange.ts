@@ -4,7 +4,7 @@
  */
 import type { Office } from '../../actors/applying/office.js';
 import type { ShardCodec } from './shardCodec.js';
-import { replaces, type ShardConfiguration } from './shardConfiguration.js';
+import { type ShardConfiguration, supersedes } from './shardConfiguration.js';
 import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
 
@@ -45,7 +45,8 @@ export class PlanExchange<C> {
       if (response?.verdict !== 'followed') return onStatus();
       const { status } = response;
       const isAdopted =
-        !replaces(status.plan, configuration) && !this.#rejectsTakeover(status.plan, configuration);
+        !supersedes(status.plan, configuration) &&
+        !this.#rejectsTakeover(status.plan, configuration);
       if (isAdopted) return onStatus(status);
       this.#mergePlan(status.plan);
       onStatus();
@@ -62,7 +63,7 @@ export class PlanExchange<C> {
 
   #mergePlan(theirs: ShardConfiguration): void {
     const { office, codec, plan } = this.#options;
-    const isNewer = replaces(theirs, plan());
+    const isNewer = supersedes(theirs, plan());
     const command: ShardOrder = isNewer
       ? { order: 'follow', configuration: theirs }
       : { order: 'plan', event: { type: 'learn', configuration: theirs } };

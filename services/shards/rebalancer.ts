@@ -5,12 +5,12 @@
 import { type Actor, createActor } from 'xstate';
 import type { Office } from '../../actors/applying/office.js';
 import type { Cancel } from '../../actors/time/clock.js';
-import { type GivingEvent, givingMachine } from './giving.js';
+import { type RebalanceEvent, rebalanceMachine } from './giving.js';
 import { MoveWindow } from './moveWindow.js';
 import type { PlanExchange } from './planExchange.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
-import { overlap, type ShardRange, type Shards, within, without } from './shardRanges.js';
+import { clipRanges, overlap, type ShardRange, type Shards, subtractRange } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export interface RebalancerOptions<C> {
@@ -30,7 +30,7 @@ export interface RebalancerOptions<C> {
 const backoffMinMs = 200;
 const backoffMaxMs = 3_000;
 
-export class ShardGiver<C> {
+export class Rebalancer<C> {
   readonly #options: RebalancerOptions<C>;
   readonly #streams = new Map<string, MoveStream<C>>();
   /** The flow-control window of each destination. */
@@ -95,9 +95,9 @@ export class ShardGiver<C> {
     const { owned, open, plan } = status();
     if (plan.seeking !== undefined || !mayBegin()) return [];
     const assignedElsewhere = plan.ranges.filter((range) => range.group !== group);
-    const misplaced = owned.flatMap((ownedRange) => within(assignedElsewhere, ownedRange));
+    const misplaced = owned.flatMap((ownedRange) => clipRanges(assignedElsewhere, ownedRange));
     return [...open, ...this.#proposed].reduce<readonly ShardRange[]>(
-      (remaining, shards) => without(remaining, shards),
+      (remaining, shards) => subtractRange(remaining, shards),
       misplaced,
     );
   }
@@ -121,7 +121,7 @@ interface MoveInFlight {
 /** A sequence of moves to one destination. */
 class MoveStream<C> {
   readonly #options: MoveStreamOptions<C>;
-  readonly #actor: Actor<typeof givingMachine>;
+  readonly #actor: Actor<typeof rebalanceMachine>;
   /** The move in flight, with its start time and the commit latency of its `begin` entry. */
   #inFlight: MoveInFlight | undefined;
   #backoffMs = backoffMinMs;
@@ -134,7 +134,7 @@ class MoveStream<C> {
     // Defer effects, so that nothing is sent while an entry is applied or the chart is in a step.
     const deferred = (run: () => void) => () => clock.defer(() => this.#isStopped || run());
     this.#actor = createActor(
-      givingMachine.provide({
+      rebalanceMachine.provide({
         actions: {
           ask: deferred(() => this.#probe()),
           begin: deferred(() => this.#begin()),
@@ -214,7 +214,7 @@ class MoveStream<C> {
     });
   }
 
-  #send(type: GivingEvent['type']): void {
+  #send(type: RebalanceEvent['type']): void {
     if (this.#isStopped || this.#actor.getSnapshot().status !== 'active') return;
     this.#actor.send({ type });
   }

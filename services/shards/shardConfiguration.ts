@@ -49,7 +49,7 @@ export const unplanned: ShardConfiguration = { number: 0, groups: {}, ranges: []
  * new planner's configuration wins only if that planner knows everything that the old one
  * broadcast. If two groups take over concurrently, the greater name wins.
  */
-export function replaces(candidate: ShardConfiguration, current: ShardConfiguration): boolean {
+export function supersedes(candidate: ShardConfiguration, current: ShardConfiguration): boolean {
   if (candidate.number === 0 || current.number === 0) return candidate.number > current.number;
   const [takeovers = [], currentTakeovers = []] = [candidate.takeovers, current.takeovers];
   const lastKnownNumber = takeovers[currentTakeovers.length];

@@ -3,7 +3,7 @@ import type { Office } from '../../actors/applying/office.js';
 import type { GroupShards } from './groupShards.js';
 import { PlanBroadcaster } from './planBroadcaster.js';
 import { PlanExchange, type ShardNeighbours } from './planExchange.js';
-import { ShardGiver } from './rebalancer.js';
+import { Rebalancer } from './rebalancer.js';
 import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
@@ -45,7 +45,7 @@ function groupsToConsult(
 export class ShardLeader<C> {
   readonly #mover: ShardMover<C>;
   readonly #broadcaster: PlanBroadcaster<C>;
-  readonly #rebalancer: ShardGiver<C>;
+  readonly #rebalancer: Rebalancer<C>;
 
   constructor(options: ShardLeaderOptions<C>) {
     const { shards } = options;
@@ -62,7 +62,7 @@ export class ShardLeader<C> {
       status,
       onBroadcast: () => this.#rebalancer.reconcile(),
     });
-    this.#rebalancer = new ShardGiver({
+    this.#rebalancer = new Rebalancer({
       ...options,
       exchange,
       status,

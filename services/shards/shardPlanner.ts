@@ -7,7 +7,7 @@ import { HostedMachine } from '../replicated/hostedMachine.js';
 import { pack } from '../replicated/packing/pack.js';
 import type { PackedState } from '../replicated/packing/packedState.js';
 import type { ShardsEvent } from './nextConfiguration.js';
-import { flawOf } from './planning/flawOf.js';
+import { validatePlanEvent } from './planning/flawOf.js';
 import { type ShardConfiguration, unplanned } from './shardConfiguration.js';
 import type { ShardVerdict } from './shardOrder.js';
 import { type ShardsContext, shards } from './shards.js';
@@ -30,7 +30,7 @@ export class ShardPlanner {
 
   /** Applies an event to `currentPlan`, if this group is the planner. */
   plan(event: ShardsEvent, currentPlan: ShardConfiguration, at: number): ShardVerdict {
-    const validationError = flawOf(event);
+    const validationError = validatePlanEvent(event);
     if (validationError !== undefined) return rejected(validationError);
     const { group } = this.#options;
     const before = currentPlan.number === 0 ? this.#initialConfiguration(event) : currentPlan;

@@ -3,10 +3,10 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   balanceShards,
+  countShardsByGroup,
   ownerOf,
   reassignRange,
   type ShardRange,
-  shardsOfEach,
 } from './shardRanges.js';
 
 const names = ['a', 'b', 'c', 'd', 'e'];
@@ -45,7 +45,7 @@ describe('a shard assignment', () => {
         expect(ranges).toEqual([]);
         return;
       }
-      const counts = present.map((group) => shardsOfEach(ranges).get(group) ?? 0);
+      const counts = present.map((group) => countShardsByGroup(ranges).get(group) ?? 0);
       expect(counts.reduce((sum, shardCount) => sum + shardCount, 0)).toBe(count);
       expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
       // Adjacent ranges of one group are merged.
@@ -59,7 +59,7 @@ describe('a shard assignment', () => {
   it('gives a third group exactly a third of the shards', () => {
     const two = balanceShards([], ['a', 'b'], 16_384);
     const three = balanceShards(two, ['a', 'b', 'c'], 16_384);
-    expect(shardsOfEach(three).get('c')).toBe(5_461);
+    expect(countShardsByGroup(three).get('c')).toBe(5_461);
     expect(three).toHaveLength(4);
   });
 });

@@ -16,11 +16,14 @@ export interface ShardRange extends Shards {
 
 /** The group that owns a shard, or undefined if no range contains it. */
 export function ownerOf(ranges: readonly ShardRange[], shard: number): string | undefined {
-  return rangeWith(ranges, shard)?.group;
+  return rangeContaining(ranges, shard)?.group;
 }
 
 /** The range that contains a shard. */
-export function rangeWith<T extends Shards>(ranges: readonly T[], shard: number): T | undefined {
+export function rangeContaining<T extends Shards>(
+  ranges: readonly T[],
+  shard: number,
+): T | undefined {
   for (const range of ranges) if (range.first <= shard && shard <= range.last) return range;
   return undefined;
 }
@@ -40,7 +43,7 @@ export function overlap(range: Shards, other: Shards): boolean {
 }
 
 /** Removes a range of shards from `ranges`. */
-export function without<T extends Shards>(
+export function subtractRange<T extends Shards>(
   ranges: readonly T[],
   { first, last }: Shards,
 ): readonly T[] {
@@ -56,7 +59,7 @@ export function without<T extends Shards>(
 }
 
 /** Clips `ranges` to a range of shards. */
-export function within<T extends Shards>(
+export function clipRanges<T extends Shards>(
   ranges: readonly T[],
   { first, last }: Shards,
 ): readonly T[] {
@@ -70,7 +73,7 @@ export function within<T extends Shards>(
 }
 
 /** Counts the shards of each group. */
-export function shardsOfEach(ranges: readonly ShardRange[]): ReadonlyMap<string, number> {
+export function countShardsByGroup(ranges: readonly ShardRange[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const { group, first, last } of ranges) {
     counts.set(group, (counts.get(group) ?? 0) + last - first + 1);
@@ -88,7 +91,7 @@ export function balanceShards(
   count: number,
 ): readonly ShardRange[] {
   if (groups.length === 0) return [];
-  const quotas = shardQuotas(shardsOfEach(ranges), groups, count);
+  const quotas = shardQuotas(countShardsByGroup(ranges), groups, count);
   const kept: ShardRange[] = [];
   for (const range of ranges) {
     const { first, group } = range;
@@ -97,7 +100,7 @@ export function balanceShards(
     kept.push({ first, last: first + keptCount - 1, group });
     quotas.set(group, quotas.get(group)! - keptCount);
   }
-  return joined([...kept, ...fillGaps(gapsBetween(kept, count), quotas)]);
+  return coalesceRanges([...kept, ...fillGaps(gapsBetween(kept, count), quotas)]);
 }
 
 /** Returns the assignment with `moved` given to its new group. */
@@ -105,7 +108,7 @@ export function reassignRange(
   ranges: readonly ShardRange[],
   moved: ShardRange,
 ): readonly ShardRange[] {
-  return joined([...without(ranges, moved), moved]);
+  return coalesceRanges([...subtractRange(ranges, moved), moved]);
 }
 
 /** Each group's quota of shards. The remainder goes to the groups that already own the most. */
@@ -156,7 +159,7 @@ function fillGaps(
 }
 
 /** Sorts ranges, and merges adjacent ones of the same group. */
-export function joined<T extends Shards & { readonly group?: string }>(
+export function coalesceRanges<T extends Shards & { readonly group?: string }>(
   ranges: readonly T[],
 ): readonly T[] {
   const merged: T[] = [];

@@ -12,26 +12,24 @@ import type { ShardHolder } from './shardable.js';
 import {
   isGroupLost,
   isMember,
-  replaces,
   type ShardConfiguration,
+  supersedes,
   unplanned,
 } from './shardConfiguration.js';
-import type { ShardOrderOf, ShardVerdict, TableOrder } from './shardOrder.js';
+import type { MoveCommand, ShardOrderOf, ShardVerdict } from './shardOrder.js';
 import {
+  clipRanges,
+  coalesceRanges,
   isWithin,
-  joined,
   overlap,
   ownerOf,
-  rangeWith,
+  rangeContaining,
   reassignRange,
   type ShardRange,
   type Shards,
-  within,
-  without,
+  subtractRange,
 } from './shardRanges.js';
 import type { OpenMove } from './shardStatus.js';
-
-export type { ShardHolder };
 
 /**
  * The shard table in snapshots. `gone` holds the redirect hints; `anew` is the number of the last
@@ -122,8 +120,8 @@ export class ShardTable {
 
   /** Returns a redirect if the shard is migrating or not owned, or undefined if it is served. */
   redirectFor(shard: number): { readonly why: 'busy' | 'moved'; readonly to: string } | undefined {
-    if (!this.isExcluded && rangeWith(this.#owned, shard) !== undefined) {
-      const move = rangeWith(this.#open, shard);
+    if (!this.isExcluded && rangeContaining(this.#owned, shard) !== undefined) {
+      const move = rangeContaining(this.#open, shard);
       return move === undefined ? undefined : { why: 'busy', to: move.to };
     }
     const ranges = this.isExcluded ? this.#plan.ranges : this.#redirectHints;
@@ -131,7 +129,7 @@ export class ShardTable {
   }
 
   /** Applies the move command at log index `index`, written at log time `at`. */
-  apply(command: TableOrder, index: number, at = 0): ShardVerdict {
+  apply(command: MoveCommand, index: number, at = 0): ShardVerdict {
     switch (command.order) {
       case 'begin':
         return this.#begin(command, index, at);
@@ -148,7 +146,7 @@ export class ShardTable {
 
   /** Adopts a plan if it supersedes the current one. */
   follow(plan: ShardConfiguration): void {
-    if (!replaces(plan, this.#plan)) return;
+    if (!supersedes(plan, this.#plan)) return;
     const before = this.#plan;
     this.#plan = plan;
     this.#isExcluded = isExcludedBy(plan, this.#group);
@@ -156,7 +154,7 @@ export class ShardTable {
       this.#applyRecovery(plan.anew);
     for (const group of Object.keys(plan.lost ?? {})) this.#arrivals.forget(group);
     if (plan.ranges.length === 0) return;
-    const unowned = this.#owned.reduce<readonly ShardRange[]>(without, plan.ranges);
+    const unowned = this.#owned.reduce<readonly ShardRange[]>(subtractRange, plan.ranges);
     this.#redirectHints = computeRedirectHints(unowned, {
       previousHints: this.#redirectHints,
       previousPlan: before,
@@ -174,15 +172,15 @@ export class ShardTable {
     for (const move of this.#open.filter(({ to }) => isGroupLost(this.#plan, to))) {
       this.#open = this.#open.filter((other) => other !== move);
       const { first, last } = move;
-      const elsewhere = recovered.reduce<readonly Shards[]>(without, [{ first, last }]);
+      const elsewhere = recovered.reduce<readonly Shards[]>(subtractRange, [{ first, last }]);
       for (const shards of elsewhere) this.#drop(shards);
     }
-    this.#owned = joined([...recovered.reduce(without, this.#owned), ...recovered]);
+    this.#owned = coalesceRanges([...recovered.reduce(subtractRange, this.#owned), ...recovered]);
   }
 
   #drop(shards: Shards): void {
     this.#holder.drop(shards);
-    this.#owned = without(this.#owned, shards);
+    this.#owned = subtractRange(this.#owned, shards);
   }
 
   #begin({ first, last, to }: ShardOrderOf<'begin'>, index: number, at: number): ShardVerdict {
@@ -216,8 +214,8 @@ export class ShardTable {
         return false;
       for (const chunk of chunks) this.#holder.take(chunk, index);
       const { first, last } = command;
-      this.#owned = joined([...this.#owned, { first, last }]);
-      this.#redirectHints = without(this.#redirectHints, command);
+      this.#owned = coalesceRanges([...this.#owned, { first, last }]);
+      this.#redirectHints = subtractRange(this.#redirectHints, command);
       return true;
     });
   }
@@ -267,14 +265,14 @@ function computeRedirectHints(
     const reachable = older.filter((range) => isOtherMember(range.group));
     hints = hints.flatMap((range) => overlayRanges(range, reachable));
   }
-  return joined(hints.filter((range) => range.group !== '' && range.group !== group));
+  return coalesceRanges(hints.filter((range) => range.group !== '' && range.group !== group));
 }
 
 /** Splits `range`, replacing its parts with the overlapping parts of `overrides`. */
 function overlayRanges(range: ShardRange, overrides: readonly ShardRange[]): readonly ShardRange[] {
-  const overridden = within(overrides, range);
+  const overridden = clipRanges(overrides, range);
   const rest = overridden.reduce<readonly ShardRange[]>(
-    (remaining, override) => without(remaining, override),
+    (remaining, override) => subtractRange(remaining, override),
     [range],
   );
   return [...rest, ...overridden];

@@ -36,7 +36,11 @@
  * it had restart empty. The operator must ensure that such a group no longer serves clients,
  * because it stops only when it learns the new plan.
  */
-import type { AppliedEntry, Restoring, StateMachine } from '../../actors/applying/stateMachine.js';
+import type {
+  AppliedEntry,
+  IncrementalRestore,
+  StateMachine,
+} from '../../actors/applying/stateMachine.js';
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
 import type { ShardNeighbours } from './planExchange.js';
@@ -108,8 +112,8 @@ class Sharded<C, R, Q, A> {
           this.#run(command, entry, this.#changes && machine.shardsOf(command)),
       },
       codec: this.#codec.transactions,
-      objectionTo: (shard) => this.#ownershipRedirect(shard),
-      life: () => this.#shards.table.plan.emptied?.[options.group],
+      redirectFor: (shard) => this.#ownershipRedirect(shard),
+      incarnation: () => this.#shards.table.plan.emptied?.[options.group],
     });
     machine.whenAged?.((shards) => this.#changes?.markRangeChanged(shards));
   }
@@ -247,7 +251,7 @@ class Sharded<C, R, Q, A> {
 
   #redirectFor(shards: readonly number[] | 'all', isQuery: boolean): ShardObjection | undefined {
     const { table } = this.#shards;
-    const conflict = this.#transactions.objectionTo(shards, isQuery);
+    const conflict = this.#transactions.lockConflict(shards, isQuery);
     if (conflict !== undefined) return conflict;
     if (shards === 'all') {
       const [open] = table.open;
@@ -283,7 +287,7 @@ class Sharded<C, R, Q, A> {
     else this.#changes ??= new ShardChanges(this.#machine.shardCount);
   }
 
-  #beginRestore(): Restoring {
+  #beginRestore(): IncrementalRestore {
     return new ShardedRestoring(this.#machine, (packed) => {
       this.#shards = this.#createMetadata(packed);
       this.#changes = undefined;

@@ -6,7 +6,7 @@
  * Metadata layout: 0xff (which starts no UTF-8 text), `SHARDS`, the JSON length (u32, big-endian),
  * the JSON text, then the raw byte arrays that the JSON refers to, such as staged chunks.
  */
-import type { Restoring, StateMachine } from '../../actors/applying/stateMachine.js';
+import type { IncrementalRestore, StateMachine } from '../../actors/applying/stateMachine.js';
 import type { PackedGroupShards } from './groupShards.js';
 
 /** The part of a state machine that restores snapshots. */
@@ -47,9 +47,9 @@ export function withTable(
 }
 
 /** Restores the output of {@link withTable}, split into chunks at arbitrary offsets. */
-export class ShardedRestoring implements Restoring {
+export class ShardedRestoring implements IncrementalRestore {
   readonly #finish: (table?: PackedGroupShards) => void;
-  readonly #state: Restoring;
+  readonly #state: IncrementalRestore;
   readonly #buffers = this.#readTable();
   #table: PackedGroupShards | undefined;
   /** The buffer being filled. Undefined once the remaining bytes belong to the machine. */
@@ -104,7 +104,7 @@ export class ShardedRestoring implements Restoring {
   }
 }
 
-function bufferedRestoring(machine: Restorable): Restoring {
+function bufferedRestoring(machine: Restorable): IncrementalRestore {
   const chunks: Uint8Array[] = [];
   return {
     push: (chunk) => void chunks.push(chunk.slice()),

@@ -17,12 +17,12 @@ import {
   serializeGroup,
 } from './groupStates.fixture.js';
 import type { Append } from './shardedTexts.fixture.js';
-import { type TransactionEvent, transactionMachine } from './transaction.js';
+import { type CoordinatorEvent, coordinatorMachine } from './transaction.js';
 import { commandsToSend, eventForResponse, middleParticipants } from './transactionDriver.js';
 import type {
+  ParticipantResult,
   TransactionCommand,
   TransactionRecord,
-  TransactionVerdict,
 } from './transactionOrder.js';
 
 /** The operations to interleave. Shard n starts in group n. */
@@ -41,8 +41,8 @@ export interface ExplorationResult {
   readonly violation?: string;
 }
 
-type TransactionResult = { readonly '@transactions': TransactionVerdict<string> };
-type CoordinatorState = Pick<SnapshotFrom<typeof transactionMachine>, 'value' | 'context'>;
+type TransactionResult = { readonly '@transactions': ParticipantResult<string> };
+type CoordinatorState = Pick<SnapshotFrom<typeof coordinatorMachine>, 'value' | 'context'>;
 
 interface World {
   /** The interned state of each group. */
@@ -183,7 +183,7 @@ class Exploration {
     world: World,
     transactionIndex: number,
     coordinator: number,
-    event: TransactionEvent,
+    event: CoordinatorEvent,
   ): World {
     const [id, coordinators] = world.begun[transactionIndex]!;
     const next = this.#step(coordinator, event);
@@ -289,7 +289,7 @@ class Exploration {
 
   #initialCoordinator(parts: TransactionRecord<Append>['parts']): number {
     const input = { between: middleParticipants({ transaction: 0, parts }) };
-    return this.#internCoordinator(initialTransition(transactionMachine, input)[0]);
+    return this.#internCoordinator(initialTransition(coordinatorMachine, input)[0]);
   }
 
   /** Interns a coordinator state. Clears irrelevant context first, to shrink the state space. */
@@ -301,14 +301,14 @@ class Exploration {
   }
 
   /** Runs one coordinator transition, skipping over backoff. */
-  #step(coordinator: number, event: TransactionEvent): number {
+  #step(coordinator: number, event: CoordinatorEvent): number {
     const key = `${coordinator} ${JSON.stringify(event)}`;
     const cached = this.#stepCache.get(key);
     if (cached !== undefined) return cached;
     const { value, context } = JSON.parse(
       this.#coordinatorStates.all[coordinator]!,
     ) as CoordinatorState;
-    const machine = transactionMachine;
+    const machine = coordinatorMachine;
     let snapshot = machine.resolveState({ value, context });
     if (event.type === 'late') [snapshot] = transition(machine, snapshot, { type: 'lost' });
     [snapshot] = transition(machine, snapshot, event);

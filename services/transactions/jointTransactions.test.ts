@@ -4,11 +4,11 @@ import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { jsonShardCodec } from '../shards/shardCodec.js';
 import { type ShardedStateMachine, sharded } from '../shards/sharded.js';
-import { JointTransactions } from './jointTransactions.js';
+import { TransactionBatcher } from './jointTransactions.js';
 import { type Append, shardedTexts } from './shardedTexts.fixture.js';
-import { SignsOfLife } from './signsOfLife.js';
-import type { Transacted } from './transact.js';
-import type { TransactionCommand, TransactionVerdict } from './transactionOrder.js';
+import { LivenessProbe } from './signsOfLife.js';
+import type { TransactionOutcome } from './transact.js';
+import type { ParticipantResult, TransactionCommand } from './transactionOrder.js';
 
 const codec = jsonShardCodec.transactions!;
 const neighbours = { execute: () => Promise.reject(new Error('These groups have no leader.')) };
@@ -21,8 +21,8 @@ let appliedCommands: string[];
 let begunMs: Record<string, number>;
 /** A group that does not respond. */
 let unresponsiveGroup: string | undefined;
-let probe: SignsOfLife<Append, string>;
-let batcher: JointTransactions<Append, string>;
+let probe: LivenessProbe<Append, string>;
+let batcher: TransactionBatcher<Append, string>;
 
 /** Applies a protocol command immediately. */
 function applyCommand(group: string, order: TransactionCommand<Append, string>) {
@@ -33,7 +33,7 @@ function applyCommand(group: string, order: TransactionCommand<Append, string>) 
     term: 1,
   } as AppliedEntry;
   const result: unknown = groups[group]!.apply(codec.order(order), entry);
-  return codec.readAnswer(result) as TransactionVerdict<string>;
+  return codec.readAnswer(result) as ParticipantResult<string>;
 }
 
 beforeEach(() => {
@@ -48,26 +48,26 @@ beforeEach(() => {
       sharded(machine(), { group, isFirst: true, neighbours }),
     ]),
   );
-  probe = new SignsOfLife((group, order, onResponse) => {
+  probe = new LivenessProbe((group, order, onResponse) => {
     if (group === unresponsiveGroup) return;
     clock.schedule(roundMs, () =>
-      onResponse(applyCommand(group, order) as TransactionVerdict<string>),
+      onResponse(applyCommand(group, order) as ParticipantResult<string>),
     );
   }, clock);
-  batcher = new JointTransactions();
+  batcher = new TransactionBatcher();
 });
 
 /** Appends a text to the same shard in two groups. `now` of the result is set on completion. */
 function append(shard: number, text: string, names = ['b', 'a'], onEnded = () => {}) {
-  const outcome: { now?: Transacted<string> } = {};
+  const outcome: { now?: TransactionOutcome<string> } = {};
   const commands = [{ shard, text }];
   const parts = () => names.map((group) => ({ group, commands }));
   const options = {
     parts,
     groups: names,
     size: 1,
-    moved: () => {},
-    signs: probe,
+    onRedirect: () => {},
+    probe,
     clock,
     timeoutMs,
   };

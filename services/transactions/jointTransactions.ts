@@ -7,11 +7,11 @@
  * retried individually.
  */
 import type { Cancel } from '../../actors/time/clock.js';
-import { type Transacted, type TransactOptions, transact } from './transact.js';
+import { type TransactionOutcome, type TransactOptions, transact } from './transact.js';
 import type { CommandResult, TransactionPart } from './transactionOrder.js';
 
 /** A transaction that may be batched: its commands have no preconditions and small results. */
-export interface JoiningOptions<C, R>
+export interface BatchableOptions<C, R>
   extends Omit<TransactOptions<C, R>, 'waitsForLocks' | 'onSettledOrBlocked'> {
   /** The participants, according to the current routing information. */
   readonly groups: readonly string[];
@@ -29,9 +29,9 @@ const batchLengthMax = 1_000;
 const batchBytesMax = 256 * 1024;
 
 interface QueuedTransaction<C, R> {
-  readonly options: JoiningOptions<C, R>;
+  readonly options: BatchableOptions<C, R>;
   readonly deadlineMs: number;
-  readonly done: (outcome: Transacted<R>) => void;
+  readonly done: (outcome: TransactionOutcome<R>) => void;
 }
 
 type Batch<C, R> = readonly QueuedTransaction<C, R>[];
@@ -48,7 +48,7 @@ interface BatchQueue<C, R> {
   cancelWait: Cancel | undefined;
 }
 
-export class JointTransactions<C, R> {
+export class TransactionBatcher<C, R> {
   readonly #unbatchedMax: number;
   /** Keyed by the participants and by whether the callers need results. */
   readonly #queues = new Map<string, BatchQueue<C, R>>();
@@ -64,8 +64,8 @@ export class JointTransactions<C, R> {
   }
 
   /** Runs a transaction like {@link transact}, possibly as part of a batch. */
-  transact(options: JoiningOptions<C, R>, done: (outcome: Transacted<R>) => void): void {
-    const queueKey = [options.isDecisionEnough === true, ...options.groups.toSorted()].join();
+  transact(options: BatchableOptions<C, R>, done: (outcome: TransactionOutcome<R>) => void): void {
+    const queueKey = [options.returnsAtCommit === true, ...options.groups.toSorted()].join();
     const queue: BatchQueue<C, R> = this.#queues.get(queueKey) ?? newQueue();
     this.#queues.set(queueKey, queue);
     queue.waiting.push({

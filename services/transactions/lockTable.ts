@@ -3,9 +3,9 @@
  * a transaction's commands.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { PassingMap } from '../../actors/pending/passingMap.js';
+import { ChurnMap } from '../../actors/pending/passingMap.js';
 import type { ShardObjection } from '../shards/shardable.js';
-import type { CommandResult, TransactionVerdict } from './transactionOrder.js';
+import type { CommandResult, ParticipantResult } from './transactionOrder.js';
 
 /** The interface that a participant needs from its sharded state machine. */
 export interface ParticipantHost<C, R> {
@@ -26,7 +26,7 @@ export interface ParticipantHost<C, R> {
 
 /** The reason why commands cannot run now. */
 export type PrepareFailure<R> = Extract<
-  TransactionVerdict<R>,
+  ParticipantResult<R>,
   { readonly verdict: 'busy' | 'refused' | 'malformed' }
 >;
 
@@ -54,7 +54,7 @@ export interface LockHolder {
 
 export class LockTable<C, R> {
   readonly #host: ParticipantHost<C, R>;
-  readonly #locks = new PassingMap<number, ShardLock>();
+  readonly #locks = new ChurnMap<number, ShardLock>();
 
   constructor(host: ParticipantHost<C, R>) {
     this.#host = host;

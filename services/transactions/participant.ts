@@ -7,15 +7,15 @@
  * commands harmless.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { Numbered } from '../../actors/pending/numbered.js';
+import { SequenceMap } from '../../actors/pending/numbered.js';
 import { LockTable, type ParticipantHost, type ShardLock } from './lockTable.js';
 import type {
   AbortReason,
   CommandResult,
+  ParticipantResult,
   ResultsByGroup,
   TransactionCommand,
   TransactionRecord,
-  TransactionVerdict,
 } from './transactionOrder.js';
 
 type CommandOf<C, R, T extends TransactionCommand<C, R>['order']> = Extract<
@@ -69,7 +69,7 @@ const recoveredOutcomesMax = 64;
 
 export class Participant<C, R> {
   readonly #host: ParticipantHost<C, R>;
-  readonly #open = new Numbered<TransactionRecord<C>>();
+  readonly #open = new SequenceMap<TransactionRecord<C>>();
   readonly #origins = new Map<string, OriginState<C, R>>();
   readonly #locks: LockTable<C, R>;
   /** The low watermark while no transaction is open. */
@@ -124,7 +124,7 @@ export class Participant<C, R> {
   }
 
   /** Applies a protocol command from the log. */
-  apply(command: TransactionCommand<C, R>, entry: AppliedEntry): TransactionVerdict<R> {
+  apply(command: TransactionCommand<C, R>, entry: AppliedEntry): ParticipantResult<R> {
     if (command.order === 'run') return this.#commitOnePhase(command, entry);
     if (command.order === 'begin') return this.#prepareFirst(command, entry);
     if (command.order === 'close') return this.#resolveFirst(command, entry);
@@ -136,10 +136,7 @@ export class Participant<C, R> {
       : this.#resolveMiddle(command, origin, entry);
   }
 
-  #commitOnePhase(
-    { commands }: CommandOf<C, R, 'run'>,
-    entry: AppliedEntry,
-  ): TransactionVerdict<R> {
+  #commitOnePhase({ commands }: CommandOf<C, R, 'run'>, entry: AppliedEntry): ParticipantResult<R> {
     const failure = this.#locks.validate(commands);
     if (failure !== undefined) return failure;
     return { verdict: 'decided', isDone: true, answers: this.#locks.run(commands, entry) };
@@ -158,7 +155,7 @@ export class Participant<C, R> {
   #prepareFirst(
     { parts }: CommandOf<C, R, 'begin'>,
     { index, at }: AppliedEntry,
-  ): TransactionVerdict<R> {
+  ): ParticipantResult<R> {
     const isInOrder = parts.every(({ group }, i) => i === 0 || parts[i - 1]!.group < group);
     const [ownPart] = parts;
     if (ownPart?.group !== this.#host.group || parts.length < 2 || !isInOrder) {
@@ -177,7 +174,7 @@ export class Participant<C, R> {
     { from, transaction, commands }: CommandOf<C, R, 'hold'>,
     { known }: OriginState<C, R>,
     { at }: AppliedEntry,
-  ): TransactionVerdict<R> {
+  ): ParticipantResult<R> {
     // A duplicate prepare. If a decision exists, the last participant will report it.
     if (known.has(transaction)) return { verdict: 'held' };
     const failure = this.#locks.validate(commands);
@@ -191,7 +188,7 @@ export class Participant<C, R> {
     { transaction, commands, isReady }: CommandOf<C, R, 'decide'>,
     { known }: OriginState<C, R>,
     entry: AppliedEntry,
-  ): TransactionVerdict<R> {
+  ): ParticipantResult<R> {
     const existing = known.get(transaction);
     if (existing !== undefined && existing.state !== 'held') return decisionResult(existing);
     const failure = isReady ? this.#locks.validate(commands) : undefined;
@@ -208,7 +205,7 @@ export class Participant<C, R> {
     { transaction, isDone }: CommandOf<C, R, 'end'>,
     { known }: OriginState<C, R>,
     entry: AppliedEntry,
-  ): TransactionVerdict<R> {
+  ): ParticipantResult<R> {
     const existing = known.get(transaction);
     if (existing !== undefined && existing.state !== 'held') {
       return { verdict: 'ended', answers: existing.answers };
@@ -223,7 +220,7 @@ export class Participant<C, R> {
   #resolveFirst(
     { transaction, isDone, answers }: CommandOf<C, R, 'close'>,
     entry: AppliedEntry,
-  ): TransactionVerdict<R> {
+  ): ParticipantResult<R> {
     const open = this.#open.take(transaction);
     if (open === undefined) {
       const outcome = this.#recoveredOutcomes.find((record) => record.transaction === transaction);
@@ -273,7 +270,7 @@ export class Participant<C, R> {
 
 function decisionResult<C, R>(
   record: Exclude<ParticipantRecord<C, R>, { state: 'held' }>,
-): TransactionVerdict<R> {
+): ParticipantResult<R> {
   const { state, answers, why } = record;
   return { verdict: 'decided', isDone: state === 'done', answers, why };
 }

@@ -9,8 +9,8 @@ import { jsonShardCodec } from '../shards/shardCodec.js';
 import type { ShardedStateMachine } from '../shards/sharded.js';
 import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
 import { initialGroupState, restoreGroup, serializeGroup } from './groupStates.fixture.js';
-import { type Look, readTransaction } from './readTransaction.js';
-import type { TransactionCommand, TransactionVerdict } from './transactionOrder.js';
+import { type PartReadResult, readTransaction } from './readTransaction.js';
+import type { ParticipantResult, TransactionCommand } from './transactionOrder.js';
 
 type Machine = ShardedStateMachine<any, any, any, any>;
 
@@ -68,7 +68,7 @@ export class Groups {
   transact(
     group: number,
     command: TransactionCommand<unknown, unknown>,
-  ): TransactionVerdict<unknown> {
+  ): ParticipantResult<unknown> {
     const { transactions } = jsonShardCodec;
     return transactions!.readAnswer(this.apply(group, transactions!.order(command)))!;
   }
@@ -107,7 +107,7 @@ export class Groups {
   }
 
   /** Reads from a server that lags by `behind` entries. */
-  readAt(group: number, shard: number, behind: number): Look<string> {
+  readAt(group: number, shard: number, behind: number): PartReadResult<string> {
     const [index, state] = this.#states[group]!.at(-1 - behind)!;
     try {
       const machine = behind === 0 ? this.#machines[group]! : restoreGroup(group, state);
@@ -183,7 +183,7 @@ function play({ shards, activities, behindMax, choose }: RunOptions) {
           shards: [shard],
         }));
       },
-      look: (
+      readPart: (
         part: { group: string; query: number },
         isFirst: boolean,
         onRead: (l: any) => void,
@@ -195,7 +195,7 @@ function play({ shards, activities, behindMax, choose }: RunOptions) {
         });
       },
       join: JSON.stringify,
-      isSame: (group: string, reading: ShardReading, onValidated: (isValid: boolean) => void) => {
+      validate: (group: string, reading: ShardReading, onValidated: (isValid: boolean) => void) => {
         pendingRequests.push(() => onValidated(groups.validate(Number(group), reading)));
       },
     };

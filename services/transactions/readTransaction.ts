@@ -24,18 +24,18 @@ export interface IndexedResult<A> {
 }
 
 /** `elsewhere`: the group does not serve the shards now. `silent`: the group does not respond. */
-export type Look<A> = IndexedResult<A> | 'elsewhere' | 'silent';
+export type PartReadResult<A> = IndexedResult<A> | 'elsewhere' | 'silent';
 
 export interface ReadTransactionOptions<Q, A, T> {
   readonly clock: Pick<Clock, 'schedule'>;
   /** Splits the read by group. Called for each attempt, because shards move. */
   parts(): readonly ReadPart<Q>[];
   /** Reads one part. The first attempt may read stale state; retries need fresh state. */
-  look(part: ReadPart<Q>, isFirst: boolean, onRead: (result: Look<A>) => void): void;
+  readPart(part: ReadPart<Q>, isFirst: boolean, onRead: (result: PartReadResult<A>) => void): void;
   /** Combines the results of the parts. */
   join(partResults: readonly A[]): T;
   /** Checks that the shards are unchanged. Reports undefined if the group does not respond. */
-  isSame(
+  validate(
     group: string,
     reading: ShardReading,
     onValidated: (isUnchanged: boolean | undefined) => void,
@@ -90,7 +90,7 @@ class ReadAttempt<Q, A, T> {
       this.#validate(parts, results, options.join(results.map(({ answer }) => answer)));
     });
     for (const [partIndex, part] of parts.entries()) {
-      options.look(part, this.#attempt === 1, (result) => {
+      options.readPart(part, this.#attempt === 1, (result) => {
         if (typeof result === 'object') results[partIndex] = result;
         onResponse(result === 'silent' ? part.group : result !== 'elsewhere');
       });
@@ -108,7 +108,7 @@ class ReadAttempt<Q, A, T> {
     );
     for (const [partIndex, { group, shards }] of parts.entries()) {
       const { index } = results[partIndex]!;
-      this.#options.isSame(group, { index, shards }, (isUnchanged) =>
+      this.#options.validate(group, { index, shards }, (isUnchanged) =>
         onValidated(isUnchanged ?? group),
       );
     }

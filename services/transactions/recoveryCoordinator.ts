@@ -3,7 +3,7 @@
  * transactions whose original coordinator is dead, slow or partitioned away.
  */
 import type { Office } from '../../actors/applying/office.js';
-import { Numbered } from '../../actors/pending/numbered.js';
+import { SequenceMap } from '../../actors/pending/numbered.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import type { Participant } from './participant.js';
 import type { TransactionCodec } from './transactionCodec.js';
@@ -58,7 +58,7 @@ const lostGroupResponses: Readonly<Record<'hold' | 'decide' | 'end', Participant
 export class RecoveryCoordinator<C, R> {
   readonly #options: RecoveryCoordinatorOptions<C, R>;
   /** The open transactions, by id. */
-  readonly #watched = new Numbered<WatchedTransaction>();
+  readonly #watched = new SequenceMap<WatchedTransaction>();
   /** Moving average of the duration of transactions that needed no recovery, in ms. */
   #averageDurationMs = 0;
 

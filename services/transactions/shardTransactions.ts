@@ -10,7 +10,7 @@ import type { LockHolder, ShardLock } from './lockTable.js';
 import { type PackedTransactions, Participant } from './participant.js';
 import { type GroupExecutor, RecoveryCoordinator } from './recoveryCoordinator.js';
 import type { TransactionCodec } from './transactionCodec.js';
-import type { TransactionVerdict } from './transactionOrder.js';
+import type { ParticipantResult } from './transactionOrder.js';
 
 /** A lock of this age, in ms, prevents a move of its shard from starting. */
 const lockAgeMaxMs = 500;
@@ -23,9 +23,9 @@ export interface ShardTransactionsOptions<C, R> {
   readonly codec: TransactionCodec<C, R> | undefined;
   readonly neighbours: GroupExecutor<C>;
   /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
-  readonly objectionTo: (shard: number) => ShardObjection | undefined;
+  readonly redirectFor: (shard: number) => ShardObjection | undefined;
   /** This group's incarnation: how often it has left and been emptied. Undefined means 0. */
-  readonly life: () => number | undefined;
+  readonly incarnation: () => number | undefined;
 }
 
 export class ShardTransactions<C, R> {
@@ -75,13 +75,13 @@ export class ShardTransactions<C, R> {
     const protocolCommand = codec?.readOrder(command);
     if (protocolCommand === undefined) return undefined;
     machine.tick?.(entry.at);
-    const verdict: TransactionVerdict<R> = this.#participant.apply(protocolCommand, entry);
+    const verdict: ParticipantResult<R> = this.#participant.apply(protocolCommand, entry);
     this.#recovery?.reconcile();
     return codec!.answer(verdict);
   }
 
   /** Returns a `busy` redirect if one of the shards is locked. Read locks do not block queries. */
-  objectionTo(shards: readonly number[] | 'all', isQuery = false): ShardObjection | undefined {
+  lockConflict(shards: readonly number[] | 'all', isQuery = false): ShardObjection | undefined {
     const { locks } = this.#participant;
     if (locks.size === 0) return undefined;
     const isBlocked = (candidate: number) =>
@@ -143,7 +143,7 @@ export class ShardTransactions<C, R> {
   }
 
   #createParticipant(packed: PackedTransactions<C, R> | undefined): Participant<C, R> {
-    const { group, machine, objectionTo: redirectFor, life: incarnation } = this.#options;
+    const { group, machine, redirectFor, incarnation } = this.#options;
     const host = {
       group,
       incarnation,

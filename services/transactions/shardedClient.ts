@@ -9,8 +9,8 @@ import { moveShards, type ShardConnection, shardsAt } from '../shards/moveShards
 import { parseRedirect, type Shardable, type ShardObjection } from '../shards/shardable.js';
 import { jsonShardCodec, type ShardCodec } from '../shards/shardCodec.js';
 import type { Shards } from '../shards/shardRanges.js';
-import { SignsOfLife } from './signsOfLife.js';
-import { type Transacted, type TransactOptions, transact } from './transact.js';
+import { LivenessProbe } from './signsOfLife.js';
+import { type TransactionOutcome, type TransactOptions, transact } from './transact.js';
 import type { CommandResult, ParticipantResponse, TransactionCommand } from './transactionOrder.js';
 
 export interface ShardedClientOptions<C, Q = never> {
@@ -47,7 +47,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
   readonly #codec: ShardCodec<C, R>;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
-  readonly #probe: SignsOfLife<C, R>;
+  readonly #probe: LivenessProbe<C, R>;
   /** The routing table: the last known owner of each shard. */
   readonly #owners = new Map<number, string>();
 
@@ -56,7 +56,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
     this.#codec = options.codec ?? (jsonShardCodec as ShardCodec<C, R>);
     this.#clock = options.clock ?? systemClock();
     this.#timeoutMs = options.timeoutMs ?? timeoutMsDefault;
-    this.#probe = new SignsOfLife((...args) => this.#sendCommand(...args), this.#clock);
+    this.#probe = new LivenessProbe((...args) => this.#sendCommand(...args), this.#clock);
   }
 
   /** Executes a command in the group that owns its shards. */
@@ -87,12 +87,14 @@ export class ShardedClient<C, R, Q = never, A = never> {
           commands: indexes.map((index) => commands[index]!),
         }));
       },
-      moved: (redirect) => this.#applyRedirect(redirect),
-      signs: this.#probe,
+      onRedirect: (redirect) => this.#applyRedirect(redirect),
+      probe: this.#probe,
       clock: this.#clock,
       timeoutMs: this.#timeoutMs,
     };
-    const outcome = await new Promise<Transacted<R>>((resolve) => transact(options, resolve));
+    const outcome = await new Promise<TransactionOutcome<R>>((resolve) =>
+      transact(options, resolve),
+    );
     if (outcome.type === 'refused') throw new TransactionRefused(outcome.refusal);
     if (outcome.type === 'invalid') throw new RangeError(outcome.reason);
     if (outcome.type !== 'done') throw new RaftError('RAFT_TIMEOUT', outcome.type, outcome.reason);

@@ -17,7 +17,7 @@ type SendValidations = (
   onValidated: (unchanged: readonly boolean[] | undefined) => void,
 ) => void;
 
-export class SharedReadings {
+export class ReadValidationBatcher {
   readonly #send: SendValidations;
   readonly #clock: Pick<Clock, 'defer'>;
   /** The queued validations, by group. */
@@ -29,7 +29,7 @@ export class SharedReadings {
   }
 
   /** Reports whether the shards are unchanged, or undefined if the group does not respond. */
-  isSame(
+  validate(
     group: string,
     reading: ShardReading,
     onValidated: PendingValidation['onValidated'],

@@ -5,7 +5,7 @@
  * in flight when it failed.
  */
 import type { Clock } from '../../actors/time/clock.js';
-import type { AskGroup } from './transactionDriver.js';
+import type { SendCommand } from './transactionDriver.js';
 
 /** A group that has responded within this time, in ms, is not probed. */
 const livenessTtlMs = 200;
@@ -13,13 +13,13 @@ const livenessTtlMs = 200;
 /** A group that does not respond within this time, in ms, is assumed to have no quorum. */
 const probeTimeoutMs = 1_000;
 
-export class SignsOfLife<C, R> {
+export class LivenessProbe<C, R> {
   /** Sends a command to a group, and records a response as a sign of liveness. */
-  readonly send: AskGroup<C, R>;
+  readonly send: SendCommand<C, R>;
   readonly #clock: Clock;
   readonly #lastResponseMs = new Map<string, number>();
 
-  constructor(send: AskGroup<C, R>, clock: Clock) {
+  constructor(send: SendCommand<C, R>, clock: Clock) {
     this.#clock = clock;
     this.send = (group, command, onResponse) =>
       send(group, command, (response) => {

@@ -38,7 +38,7 @@
  */
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardObjection } from '../shards/shardable.js';
-import type { SignsOfLife } from './signsOfLife.js';
+import type { LivenessProbe } from './signsOfLife.js';
 import { Coordinator, type CoordinatorResult } from './transactionDriver.js';
 import type {
   AbortReason,
@@ -52,13 +52,13 @@ export interface TransactOptions<C, R> {
   /** Splits the transaction by group. Called for each attempt, because shards move. */
   readonly parts: () => readonly TransactionPart<C>[];
   /** Called with a redirect when a shard is not in the expected group. */
-  readonly moved: (redirect: ShardObjection) => void;
-  readonly signs: SignsOfLife<C, R>;
+  readonly onRedirect: (redirect: ShardObjection) => void;
+  readonly probe: LivenessProbe<C, R>;
   readonly clock: Clock;
   /** How long to retry, in ms. */
   readonly timeoutMs: number;
   /** Reports success at the commit point, without results, instead of waiting for all groups. */
-  readonly isDecisionEnough?: boolean | undefined;
+  readonly returnsAtCommit?: boolean | undefined;
   /** If false, the transaction aborts on a conflict instead of waiting and retrying. */
   readonly waitsForLocks?: boolean | undefined;
   /** Called at least once: when the transaction has finished in all groups, or has to wait. */
@@ -69,7 +69,7 @@ export interface TransactOptions<C, R> {
  * The outcome of a transaction. `done`: committed. `notDone`: certainly not applied. `unknown`:
  * either applied completely or not at all.
  */
-export type Transacted<R> =
+export type TransactionOutcome<R> =
   | { readonly type: 'done'; readonly answers: ResultsByGroup<R> }
   /** Aborted because a command's precondition failed. `refusal` is that command's result. */
   | { readonly type: 'refused'; readonly refusal: R }
@@ -82,25 +82,25 @@ const backoffMaxMs = 32;
 /** Runs a transaction as its coordinator, and calls `done` once with the outcome. */
 export function transact<C, R>(
   options: TransactOptions<C, R>,
-  done: (outcome: Transacted<R>) => void,
+  done: (outcome: TransactionOutcome<R>) => void,
 ): void {
   new RetryLoop(options, done).begin();
 }
 
 class RetryLoop<C, R> {
   readonly #options: TransactOptions<C, R>;
-  readonly #done: (outcome: Transacted<R>) => void;
+  readonly #done: (outcome: TransactionOutcome<R>) => void;
   readonly #deadlineMs: number;
   #retryCount = 0;
 
-  constructor(options: TransactOptions<C, R>, done: (outcome: Transacted<R>) => void) {
+  constructor(options: TransactOptions<C, R>, done: (outcome: TransactionOutcome<R>) => void) {
     this.#options = options;
     this.#done = done;
     this.#deadlineMs = options.clock.monotonicMs() + options.timeoutMs;
   }
 
   begin(): void {
-    const { signs: probe, parts: partsOf } = this.#options;
+    const { probe, parts: partsOf } = this.#options;
     const parts = partsOf().toSorted((a, b) => (a.group < b.group ? -1 : 1));
     const [{ group, commands }, ...others] = parts as [TransactionPart<C>, ...TransactionPart<C>[]];
     const onResponse = (response: ParticipantResponse<R>) => this.#onFirstResponse(parts, response);
@@ -144,7 +144,7 @@ class RetryLoop<C, R> {
     if ('refusal' in rejection)
       return this.#finish({ type: 'refused', refusal: rejection.refusal });
     const { objection } = rejection;
-    this.#options.moved(objection);
+    this.#options.onRedirect(objection);
     this.#retry(`shard ${objection.shard} has moved to ${objection.to || 'another group'}`);
   }
 
@@ -157,7 +157,7 @@ class RetryLoop<C, R> {
     clock.schedule(Math.min(backoffMaxMs, 2 ** this.#retryCount++), () => this.begin());
   }
 
-  #finish(outcome: Transacted<R>): void {
+  #finish(outcome: TransactionOutcome<R>): void {
     this.#done(outcome);
     this.#options.onSettledOrBlocked?.();
   }
@@ -165,9 +165,9 @@ class RetryLoop<C, R> {
   /** Coordinates the transaction until it finishes or the deadline passes. */
   #coordinate(transaction: TransactionRecord<C>, lowWatermark: number): void {
     const {
-      signs: probe,
+      probe,
       clock,
-      isDecisionEnough: returnsAtCommit,
+      returnsAtCommit,
       waitsForLocks = true,
       onSettledOrBlocked,
     } = this.#options;

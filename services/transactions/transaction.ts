@@ -18,7 +18,7 @@ export interface CoordinatorContext {
   readonly toResolve: readonly string[];
 }
 
-export type TransactionEvent =
+export type CoordinatorEvent =
   | { readonly type: 'held' }
   | { readonly type: 'refused' }
   | { readonly type: 'decided'; readonly isDone: boolean }
@@ -36,10 +36,10 @@ export type TransactionEvent =
   /** The wait for locks has timed out. */
   | { readonly type: 'late' };
 
-export const transactionMachine = setup({
+export const coordinatorMachine = setup({
   types: {
     context: {} as CoordinatorContext,
-    events: {} as TransactionEvent,
+    events: {} as CoordinatorEvent,
     input: {} as { readonly between: readonly string[] },
   },
   guards: {

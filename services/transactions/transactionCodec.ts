@@ -1,5 +1,5 @@
 /** Encodings of the two-phase-commit protocol, for JSON and for binary state machines. */
-import type { TransactionCommand, TransactionVerdict } from './transactionOrder.js';
+import type { ParticipantResult, TransactionCommand } from './transactionOrder.js';
 
 /**
  * Embeds the two-phase-commit protocol in a state machine's command and result types. `order`
@@ -9,9 +9,9 @@ export interface TransactionCodec<C, R> {
   order(protocolCommand: TransactionCommand<C, R>): C;
   /** Decodes a protocol command. Returns undefined for any other command. */
   readOrder(command: C): TransactionCommand<C, R> | undefined;
-  answer(verdict: TransactionVerdict<R>): R;
+  answer(verdict: ParticipantResult<R>): R;
   /** Decodes a protocol response. Returns undefined for any other result. */
-  readAnswer(result: unknown): TransactionVerdict<R> | undefined;
+  readAnswer(result: unknown): ParticipantResult<R> | undefined;
 }
 
 interface TransactionEnvelope {
@@ -28,7 +28,7 @@ export const jsonTransactionCodec: TransactionCodec<unknown, unknown> = {
   answer: (verdict) => ({ '@transactions': verdict }),
   readAnswer: (result) =>
     (result as TransactionEnvelope | null | undefined)?.['@transactions'] as
-      | TransactionVerdict<unknown>
+      | ParticipantResult<unknown>
       | undefined,
 };
 
@@ -46,7 +46,7 @@ export function bytesTransactionCodec(
     answer: (verdict) => encodeWithBytes(responseOpcode, verdict),
     readAnswer: (result) =>
       (result as Uint8Array)[0] === responseOpcode
-        ? (decodeWithBytes(result as Uint8Array) as TransactionVerdict<Uint8Array>)
+        ? (decodeWithBytes(result as Uint8Array) as ParticipantResult<Uint8Array>)
         : undefined,
   };
 }

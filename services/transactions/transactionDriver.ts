@@ -6,7 +6,7 @@
 import { type Actor, createActor, type SnapshotFrom } from 'xstate';
 import type { Cancel, Clock } from '../../actors/time/clock.js';
 import { getActorOwner, setActorOwner } from '../shards/actorOwner.js';
-import { type TransactionEvent, transactionMachine } from './transaction.js';
+import { type CoordinatorEvent, coordinatorMachine } from './transaction.js';
 import type {
   AbortReason,
   ParticipantResponse,
@@ -16,7 +16,7 @@ import type {
 } from './transactionOrder.js';
 
 /** Sends a protocol command to a group. Calls `onResponse` once, asynchronously. */
-export type AskGroup<C, R> = (
+export type SendCommand<C, R> = (
   group: string,
   command: TransactionCommand<C, R>,
   onResponse: (response: ParticipantResponse<R>) => void,
@@ -35,7 +35,7 @@ export interface CoordinatorOptions<C, R> {
   readonly transaction: TransactionRecord<C>;
   /** Returns the latest known low watermark of the first participant. */
   readonly lowWatermark: () => number;
-  readonly send: AskGroup<C, R>;
+  readonly send: SendCommand<C, R>;
   readonly clock: Clock;
   /** True for a recovery coordinator, which stores the results for the original one to fetch. */
   readonly isRecovery: boolean;
@@ -65,7 +65,7 @@ const backOff = ({ self }: { readonly self: object }) =>
   (getActorOwner(self) as CoordinatorEffects).backOff();
 
 /** Shared by all coordinators, because `provide` costs more than running a transaction. */
-const machine = transactionMachine.provide({
+const machine = coordinatorMachine.provide({
   actions: {
     hold: sendCommands,
     askToDecide: sendCommands,
@@ -77,7 +77,7 @@ const machine = transactionMachine.provide({
 
 export class Coordinator<C, R> {
   readonly #options: CoordinatorOptions<C, R>;
-  readonly #actor: Actor<typeof transactionMachine>;
+  readonly #actor: Actor<typeof coordinatorMachine>;
   readonly #startMs: number;
   #results: ResultsByGroup<R> = {};
   #abortReason: AbortReason<R> | undefined;
@@ -171,7 +171,7 @@ export class Coordinator<C, R> {
     });
   }
 
-  #sendEvent(event: TransactionEvent): void {
+  #sendEvent(event: CoordinatorEvent): void {
     if (this.#isStopped) return;
     this.#actor.send(event);
     if (this.#actor.getSnapshot().status !== 'done') return;
@@ -197,7 +197,7 @@ export function middleParticipants<C>({ parts }: TransactionRecord<C>): readonly
 
 /** The commands that a coordinator sends in this state. `floor` is the latest low watermark. */
 export function commandsToSend<C, R>(
-  { value, context }: Pick<SnapshotFrom<typeof transactionMachine>, 'value' | 'context'>,
+  { value, context }: Pick<SnapshotFrom<typeof coordinatorMachine>, 'value' | 'context'>,
   { transaction, life, parts }: TransactionRecord<C>,
   floor: number,
 ): AddressedCommands<C, R> {
@@ -231,7 +231,7 @@ export function commandsToSend<C, R>(
 export function eventForResponse(
   group: string,
   response: ParticipantResponse<unknown>,
-): TransactionEvent {
+): CoordinatorEvent {
   switch (response.verdict) {
     case 'decided':
       return { type: 'decided', isDone: response.isDone };

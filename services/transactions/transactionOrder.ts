@@ -64,7 +64,7 @@ export type TransactionCommand<C, R> =
 
 /** A participant's response, or a delivery failure. `notDone`: the command had no effect. */
 export type ParticipantResponse<R> =
-  | TransactionVerdict<R>
+  | ParticipantResult<R>
   | { readonly verdict: 'notDone' | 'unknown'; readonly reason: string };
 
 /** The result of one command, or the message of the error that it threw. */
@@ -77,7 +77,7 @@ export type ResultsByGroup<R> = Readonly<Record<string, readonly CommandResult<R
 export type AbortReason<R> = { readonly objection: ShardObjection } | { readonly refusal: R };
 
 /** The deterministic result of applying a protocol command. `begun` and `held` are yes votes. */
-export type TransactionVerdict<R> =
+export type ParticipantResult<R> =
   | {
       readonly verdict: 'begun';
       readonly transaction: number;

@@ -10,7 +10,7 @@ import type { clientMachine } from '../../machines/client/client.js';
 import type { ClientSettings } from '../../machines/client/clientContext.js';
 import { proposal, type ServerId } from '../../machines/entry.js';
 import { draw, purposes } from '../chance.js';
-import type { CommandName } from '../law.js';
+import type { CommandId } from '../law.js';
 import type { Network } from '../network/network.js';
 import type { Observer } from '../observer.js';
 import type { Operation } from '../run.js';
@@ -102,7 +102,7 @@ export class Clients<C, R> {
 
   #propose(server: SimulatedServer<C, R>, operation: Operation<C, R>, command: C): void {
     server.waiting.add(operation);
-    const commandIds: CommandName[] = [];
+    const commandIds: CommandId[] = [];
     const settle = (outcome: EntryOutcome) =>
       server.whenRunning(() => this.#onProposalSettled(server, operation, commandIds, outcome));
     const position = server.actor!.propose(proposal('command', jsonCodec.encode(command)), settle);
@@ -113,7 +113,7 @@ export class Clients<C, R> {
   #onProposalSettled(
     server: SimulatedServer<C, R>,
     operation: Operation<C, R>,
-    names: readonly CommandName[],
+    names: readonly CommandId[],
     outcome: EntryOutcome,
   ): void {
     if (!server.waiting.delete(operation)) return;

@@ -13,16 +13,16 @@ import {
   type ClientSettings,
   defaultClientSettings,
 } from '../../machines/client/clientContext.js';
-import type { CommandName } from '../law.js';
+import type { CommandId } from '../law.js';
 import type { Network } from '../network/network.js';
 import type { Observer } from '../observer.js';
 import type { Operation } from '../run.js';
-import { rightClock } from '../time/rightClock.js';
+import { exactClock } from '../time/rightClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { ClientPort } from './clientPort.js';
 
 /** Shorter retry intervals and timeouts than in production, because runs last only seconds. */
-export const simulatedClients: ClientSettings = {
+export const simulatedClientSettings: ClientSettings = {
   ...defaultClientSettings,
   patienceMs: 300,
   retryMaxMs: 80,
@@ -39,7 +39,7 @@ export type OutcomeCallback = (
 interface TrackedClient {
   readonly session: SessionClient;
   /** The ids of the pending commands, keyed by the identity of their encoded bytes. */
-  readonly commandIds: Map<Uint8Array, CommandName[]>;
+  readonly commandIds: Map<Uint8Array, CommandId[]>;
 }
 
 export interface SessionClientsOptions {
@@ -69,7 +69,7 @@ export class SessionClients {
 
   constructor(options: SessionClientsOptions) {
     this.#options = options;
-    this.#clock = rightClock(options.clock);
+    this.#clock = exactClock(options.clock);
   }
 
   request(
@@ -79,9 +79,9 @@ export class SessionClients {
   ): void {
     const client = (this.#clients[number] ??= this.#newClient(number));
     const bytes = jsonCodec.encode(input);
-    const commandIds: CommandName[] = [];
+    const commandIds: CommandId[] = [];
     client.commandIds.set(bytes, commandIds);
-    const call = client.session.ask(kind, bytes, timeoutMs, (outcome) => {
+    const call = client.session.submit(kind, bytes, timeoutMs, (outcome) => {
       client.commandIds.delete(bytes);
       if (kind === 'command') this.#reportSettled(number, commandIds, outcome);
       if (outcome.type === 'done') done('done', jsonCodec.decode(outcome.bytes), outcome.index);
@@ -121,8 +121,8 @@ export class SessionClients {
 
   #newClient(number: number): TrackedClient {
     const { clock, network, servers, observer, machine } = this.#options;
-    const settings = { ...simulatedClients, ...this.#options.settings };
-    const commandIds = new Map<Uint8Array, CommandName[]>();
+    const settings = { ...simulatedClientSettings, ...this.#options.settings };
+    const commandIds = new Map<Uint8Array, CommandId[]>();
     const port = new ClientPort({
       client: number,
       servers,
@@ -141,7 +141,7 @@ export class SessionClients {
     };
   }
 
-  #reportSettled(client: number, commandIds: readonly CommandName[], outcome: CallOutcome): void {
+  #reportSettled(client: number, commandIds: readonly CommandId[], outcome: CallOutcome): void {
     this.#options.observer.client({
       type: 'settled',
       client,
@@ -152,9 +152,9 @@ export class SessionClients {
   }
 }
 
-function recordCommandId(commandIds: CommandName[] | undefined, request: ForwardRequest): void {
+function recordCommandId(commandIds: CommandId[] | undefined, request: ForwardRequest): void {
   const { kind, sessionId, sequence } = request;
-  const isSameId = (id: CommandName) =>
+  const isSameId = (id: CommandId) =>
     'sessionId' in id && id.sessionId === sessionId && id.sequence === sequence;
   if (kind === 'command' && commandIds?.some(isSameId) === false)
     commandIds.push({ sessionId, sequence });

@@ -2,8 +2,8 @@
 
 import type { Heal } from '../faults/heal.js';
 import {
+  addActiveFault,
   addFaultCallback,
-  lasting,
   type OnFaultEffect,
   reportMattered,
 } from '../faults/lasting.js';
@@ -41,7 +41,7 @@ export class ActiveDiskFaults {
 
   /** Makes one class of operations fail. Calls `onRepaired` when the last such fault heals. */
   fail(operation: DiskOperation, mattered: OnFaultEffect, onRepaired: () => void): Heal {
-    return lasting(this.#failures, { operation, mattered }, onRepaired);
+    return addActiveFault(this.#failures, { operation, mattered }, onRepaired);
   }
 
   stall(mattered: OnFaultEffect): Heal {
@@ -51,7 +51,7 @@ export class ActiveDiskFaults {
   }
 
   slow(extraMs: number, mattered: OnFaultEffect): Heal {
-    return lasting(this.#slowdowns, { extraMs, mattered }, () => {});
+    return addActiveFault(this.#slowdowns, { extraMs, mattered }, () => {});
   }
 
   /** Makes every operation that needs more space fail with ENOSPC. */

@@ -5,12 +5,16 @@ import type { Disk } from '../../actors/store/disk.js';
 import type { LogStore } from '../../actors/store/logStore.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import type { ServerId } from '../../machines/entry.js';
-import { busy, play } from '../../properties/support/busyRun.js';
+import { busySchedule, play } from '../../properties/support/busyRun.js';
 import type { Fault } from '../faults/fault.js';
 import { SectorDisk } from './disk.js';
 
 function violation(fault: Fault): string[] {
-  const { violations } = play({ ...busy, servers: 5, windows: [{ at: 800, dur: 50, fault }] });
+  const { violations } = play({
+    ...busySchedule,
+    servers: 5,
+    windows: [{ at: 800, dur: 50, fault }],
+  });
   return violations.map(({ law, detail }) => `${law}: ${detail}`);
 }
 

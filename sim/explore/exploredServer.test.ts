@@ -7,7 +7,7 @@ import { Log } from '../../machines/log.js';
 import { server as productionMachine, roleOf } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
 import { createStepper } from '../../machines/stepper.js';
-import { type Happening, happenings } from '../../properties/support/happenings.js';
+import { type EventBuilder, eventHistories } from '../../properties/support/happenings.js';
 import { appendEntries, entry, logOfTerms, requestVote } from '../../properties/support/script.js';
 import { bootstrappedState, type ExploredServer, lateMs, ServerStepper } from './exploredServer.js';
 
@@ -38,7 +38,7 @@ function startGate() {
   const gate = new DurabilityGate((send) => sent.push(send));
   const perform = (effects: readonly Effect[]) => {
     for (const effect of effects) {
-      if (effect.type === 'persist') gate.wrote(effect);
+      if (effect.type === 'persist') gate.onWrite(effect);
       if (effect.type === 'send') gate.send(effect);
     }
   };
@@ -52,7 +52,7 @@ function termsOf(log: Log): number[] {
 describe('an explored server', () => {
   it('sends the same messages at the same steps as a server behind the durability gate', () => {
     const heldTypes = new Set<string>();
-    const check = (history: readonly Happening[]) => {
+    const check = (history: readonly EventBuilder[]) => {
       const { steps, ...first } = startServer('slow');
       let { server } = first;
       const { stepper, gate, sent, perform } = startGate();
@@ -62,9 +62,9 @@ describe('an explored server', () => {
         if (event.type === 'persisted') {
           if (server.writes.length === 0) continue;
           const { number } = server.writes[0]!;
-          const lastIndex = gate.persisted(number);
+          const lastIndex = gate.onPersisted(number);
           perform([...stepper.step({ type: 'persisted', number, lastIndex, atMs: 0 })]);
-          gate.open();
+          gate.releaseReady();
         } else perform([...stepper.step(event)]);
         const reached =
           event.type === 'persisted' ? steps.persisted(server) : steps.step(server, event);
@@ -74,13 +74,13 @@ describe('an explored server', () => {
         for (const { message } of server.waiting) heldTypes.add(message.type);
       }
     };
-    fc.assert(fc.property(happenings, check), { seed: 1, numRuns: 60 });
+    fc.assert(fc.property(eventHistories, check), { seed: 1, numRuns: 60 });
     const gatedTypes = ['RequestVoteRequest', 'RequestVoteResponse', 'AppendEntriesResponse'];
     expect([...heldTypes]).toEqual(expect.arrayContaining(gatedTypes));
   });
 
   it('has its state on disk once no write is pending', () => {
-    const check = (history: readonly Happening[]) => {
+    const check = (history: readonly EventBuilder[]) => {
       const { steps, ...first } = startServer('slow');
       let { server } = first;
       for (const nextEvent of history) {
@@ -96,7 +96,7 @@ describe('an explored server', () => {
       expect(durableTerms).toEqual(termsOf(context.log));
       expect(server.waiting).toEqual([]);
     };
-    fc.assert(fc.property(happenings, check), { seed: 2, numRuns: 60 });
+    fc.assert(fc.property(eventHistories, check), { seed: 2, numRuns: 60 });
   });
 
   it('does not mutate the previous state', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { catalogue } from './catalogue.js';
 import type { FaultKind } from './fault.js';
-import { faults, survivable } from './faults.js';
+import { faultRules, survivableKinds } from './faults.js';
 
 const rows = Object.entries(catalogue);
 
@@ -21,7 +21,7 @@ describe('the catalogue of faults', () => {
 
   it('lists for each row exactly the fault kinds that refer to it', () => {
     const byId: Record<string, FaultKind[]> = {};
-    for (const [kind, { ids }] of Object.entries(faults)) {
+    for (const [kind, { ids }] of Object.entries(faultRules)) {
       for (const id of ids) (byId[id] ??= []).push(kind as FaultKind);
     }
     const kindsByRow = rows.flatMap(([id, { kinds = [] }]) =>
@@ -32,8 +32,8 @@ describe('the catalogue of faults', () => {
   });
 
   it('excludes only restoreCopy from the survivable faults', () => {
-    const excluded = (Object.keys(faults) as FaultKind[]).filter(
-      (kind) => !survivable.includes(kind),
+    const excluded = (Object.keys(faultRules) as FaultKind[]).filter(
+      (kind) => !survivableKinds.includes(kind),
     );
     expect(excluded).toEqual(['restoreCopy']);
   });

@@ -17,7 +17,7 @@ export const wipe: FaultRules<FaultOf<'wipe'>> = {
   ids: ['P10', 'D13'],
   expected: 'detected',
   mattersWhen: 'always',
-  ruins: ({ host }) => [host!],
+  destroysStateOf: ({ host }) => [host!],
   begin: ({ host, mattered }) => {
     mattered();
     return host!.replaceFolder(emptyFolder);
@@ -28,7 +28,7 @@ export const rejoin: FaultRules<FaultOf<'rejoin'>> = {
   ids: ['P10', 'D13'],
   expected: 'masked',
   mattersWhen: 'always',
-  ruins: ({ host }) => [host!],
+  destroysStateOf: ({ host }) => [host!],
   begin: ({ host, mattered }) => {
     mattered();
     return host!.rebootstrap(mattered);
@@ -45,7 +45,7 @@ export const swap: FaultRules<FaultOf<'swap'>> = {
   ids: ['N20', 'P10', 'D13'],
   expected: 'detected',
   mattersWhen: 'the two servers were different',
-  ruins: (context) => [context.host!, swapPartner(context)],
+  destroysStateOf: (context) => [context.host!, swapPartner(context)],
   begin: (context) => {
     const [first, second] = [context.host!, swapPartner(context)];
     const folder = first.folder.copy();
@@ -64,7 +64,7 @@ export const restoreCopy: FaultRules<FaultOf<'restoreCopy'>> = {
   ids: ['P11'],
   expected: 'outside',
   mattersWhen: 'always',
-  ruins: ({ host }) => [host!],
+  destroysStateOf: ({ host }) => [host!],
   begin: ({ host, mattered }) => {
     const copy = host!.folder.copy();
     return () => {
@@ -85,7 +85,7 @@ function overwriteRules<F extends Fault>(
     ids: [id, 'D13'],
     expected: 'detected',
     mattersWhen: damageWasDetected,
-    ruins: ({ host }) => [host!],
+    destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }) => {
       const drawn = draw(seed, purposes.harm, host!.number, number);
       const overwrite = pickOverwrite(host!.disk.image(), drawn);
@@ -105,7 +105,7 @@ function alterFilesRules<F extends Fault>(
     ids: [id, 'D13'],
     expected: 'detected',
     mattersWhen: damageWasDetected,
-    ruins: ({ host }) => [host!],
+    destroysStateOf: ({ host }) => [host!],
     begin: ({ host, seed, number, mattered }: FaultContext<F>) => {
       const heal = host!.kill();
       const folder = host!.folder.copy();

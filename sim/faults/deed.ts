@@ -1,7 +1,7 @@
 /** Triggers ("deeds"): the server actions that a fault can wait for. */
 
 /** Every trigger, with a description of when a server fires it. */
-export const deeds = {
+export const triggerDescriptions = {
   voter: 'it grants a vote',
   elected: 'it wins an election',
   committer: 'it commits as leader',
@@ -22,8 +22,8 @@ export const deeds = {
  * A trigger that a fault can wait for: the next server that grants a vote (`voter`), wins an
  * election (`elected`), and so on.
  */
-export type Deed = keyof typeof deeds;
+export type Deed = keyof typeof triggerDescriptions;
 
-export function isDeed(target: unknown): target is Deed {
-  return typeof target === 'string' && target in deeds;
+export function isTrigger(target: unknown): target is Deed {
+  return typeof target === 'string' && target in triggerDescriptions;
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { load, start } from '../../properties/support/busyRun.js';
 import { benign } from '../schedule.js';
 import type { FaultEvent, StepEvent, TraceEvent } from '../trace.js';
-import { type Deed, deeds, isDeed } from './deeds.js';
+import { type Deed, isTrigger, triggerDescriptions } from './deeds.js';
 import type { Fault } from './fault.js';
 
 const snapshots = {
@@ -60,7 +60,7 @@ function killedAt(trigger: Deed) {
 }
 
 describe('a trigger', () => {
-  for (const trigger of Object.keys(deeds) as Deed[]) {
+  for (const trigger of Object.keys(triggerDescriptions) as Deed[]) {
     it(`starts a fault on the server that fires it: ${trigger}`, () => {
       const { fault, cause } = killedAt(trigger);
       expect(fault, trigger).toBeDefined();
@@ -91,7 +91,7 @@ describe('a trigger', () => {
   });
 
   it('is distinct from server numbers and roles', () => {
-    expect(['leader', 'follower', 0, undefined].some(isDeed)).toBe(false);
-    expect(isDeed('voter')).toBe(true);
+    expect(['leader', 'follower', 0, undefined].some(isTrigger)).toBe(false);
+    expect(isTrigger('voter')).toBe(true);
   });
 });

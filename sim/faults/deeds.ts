@@ -1,5 +1,5 @@
 /** Detects the fault triggers in a server's steps. */
-import type { Step } from '../../actors/serverActor.js';
+import type { ServerStep } from '../../actors/serverActor.js';
 import type { Persist } from '../../machines/effects.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
@@ -7,13 +7,13 @@ import { roleOf, type ServerSnapshot } from '../../machines/server.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { Deed } from './deed.js';
 
-export { type Deed, deeds, isDeed } from './deed.js';
+export { type Deed, isTrigger, triggerDescriptions } from './deed.js';
 
 /**
  * Returns the triggers that a step fires. The network reports votes, the disk reports segment
  * changes, and {@link durabilityTriggersOf} covers the rest.
  */
-export function triggersOf({ before, after, event, effects }: Step): readonly Deed[] {
+export function triggersOf({ before, after, event, effects }: ServerStep): readonly Deed[] {
   if (before === undefined) return ['starter'];
   const triggers: Deed[] = [];
   const [wasLeader, isLeader] = [roleOf(before) === 'leader', roleOf(after) === 'leader'];
@@ -36,7 +36,7 @@ export function triggersOf({ before, after, event, effects }: Step): readonly De
 /** Returns `quorum` if this step made an entry durable on a quorum; `brink` if one short. */
 export function durabilityTriggersOf(
   { actor }: SimulatedServer,
-  { event }: Step,
+  { event }: ServerStep,
   servers: readonly SimulatedServer[],
 ): readonly Deed[] {
   if (event?.type !== 'persisted' || event.lastIndex === 0) return [];

@@ -1,7 +1,7 @@
 /** The interface that each fault kind implements, and the context in which a fault starts. */
 
 import type { Host } from '../host.js';
-import type { Weather } from '../network/activeFaults.js';
+import type { ActiveFaults } from '../network/activeFaults.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Fault } from './fault.js';
 import type { Heal } from './heal.js';
@@ -20,9 +20,9 @@ export interface FaultContext<F extends Fault = Fault> {
   readonly hosts: readonly Host<any, any>[];
   readonly seed: number;
   readonly clock: VirtualClock;
-  readonly weather: Weather;
+  readonly activeFaults: ActiveFaults;
   /** Requests a membership change until healed. Calls `onAccepted` once a leader accepts it. */
-  readonly wishForMembers: (to: readonly number[], onAccepted: () => void) => Heal;
+  readonly requestMembers: (to: readonly number[], onAccepted: () => void) => Heal;
   /** Must be called when the fault affects a server's behaviour. */
   readonly mattered: () => void;
 }
@@ -47,6 +47,8 @@ export interface FaultRules<F extends Fault = Fault> {
    * Returns the hosts whose durable state the fault would destroy. Such a fault is injected only if
    * a majority stays intact.
    */
-  ruins?(context: Pick<FaultContext<F>, 'fault' | 'host' | 'hosts'>): readonly Host<any, any>[];
+  destroysStateOf?(
+    context: Pick<FaultContext<F>, 'fault' | 'host' | 'hosts'>,
+  ): readonly Host<any, any>[];
   begin(context: FaultContext<F>): Heal;
 }

@@ -1,16 +1,16 @@
 /** Schedules the faults of a run: waits for their time or trigger, starts them, and heals them. */
-import type { Step } from '../../actors/serverActor.js';
+import type { ServerStep } from '../../actors/serverActor.js';
 import type { Host } from '../host.js';
 import type { MembershipTracker } from '../membershipTracker.js';
-import type { Weather } from '../network/activeFaults.js';
+import type { ActiveFaults } from '../network/activeFaults.js';
 import type { Network } from '../network/network.js';
 import type { FaultCount } from '../run.js';
 import { resolveTarget } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Tracer } from '../tracer.js';
-import { type Deed, durabilityTriggersOf, isDeed, isVote, triggersOf } from './deeds.js';
+import { type Deed, durabilityTriggersOf, isTrigger, isVote, triggersOf } from './deeds.js';
 import { type Fault, type FaultWindow, targetOf } from './fault.js';
-import { begin, isSurvivable } from './faults.js';
+import { beginFault, isSurvivable } from './faults.js';
 import { type Heal, nothingToHeal } from './heal.js';
 import { requestMembers } from './memberChangeRequests.js';
 
@@ -22,7 +22,7 @@ export interface FaultSchedulerOptions<C, R> {
   readonly members: MembershipTracker;
   readonly seed: number;
   readonly clock: VirtualClock;
-  readonly activeFaults: Weather;
+  readonly activeFaults: ActiveFaults;
   readonly network: Network;
   readonly tracer: Tracer;
 }
@@ -54,7 +54,7 @@ export class FaultScheduler<C, R> {
     const { at, fault, when } = window;
     clock.schedule(Math.max(at, bootstrapMs) - clock.nowMs, () => {
       const target = targetOf(fault);
-      const trigger = when ?? (isDeed(target) ? target : undefined);
+      const trigger = when ?? (isTrigger(target) ? target : undefined);
       if (trigger === undefined) this.#startWindow(window, undefined);
       else this.#arm(trigger, window);
     });
@@ -63,13 +63,13 @@ export class FaultScheduler<C, R> {
   /** Starts a fault immediately. It lasts until the returned function is called. */
   begin(fault: Fault): Heal {
     const target = targetOf(fault);
-    const host = isDeed(target) ? undefined : resolveTarget(this.#options.hosts, target);
+    const host = isTrigger(target) ? undefined : resolveTarget(this.#options.hosts, target);
     const hasTarget = host !== undefined || target === undefined;
     return hasTarget ? this.#begin(fault, Number.POSITIVE_INFINITY, host) : nothingToHeal;
   }
 
   /** Checks whether a step fires the trigger of a waiting fault. */
-  onStep(host: Host<C, R>, step: Step): void {
+  onStep(host: Host<C, R>, step: ServerStep): void {
     if (this.#armed.length === 0) return;
     this.onTriggers(host, [
       ...triggersOf(step),
@@ -88,7 +88,7 @@ export class FaultScheduler<C, R> {
     if (this.#isStopped) return;
     const { hosts, clock } = this.#options;
     const target = targetOf(fault);
-    const host = isDeed(target) ? triggeringHost : resolveTarget(hosts, target);
+    const host = isTrigger(target) ? triggeringHost : resolveTarget(hosts, target);
     if (host === undefined && target !== undefined) return;
     this.#endTimesMs.push(clock.nowMs + dur);
     clock.schedule(dur, this.#begin(fault, dur, host));
@@ -106,7 +106,7 @@ export class FaultScheduler<C, R> {
       hasMattered = true;
     };
     tracer.fault('fault', number, fault, host?.id);
-    const heal = begin({
+    const heal = beginFault({
       fault,
       dur,
       number,
@@ -114,9 +114,9 @@ export class FaultScheduler<C, R> {
       hosts,
       seed,
       clock,
-      weather: activeFaults,
+      activeFaults,
       mattered,
-      wishForMembers: (to, onAccepted) => requestMembers(hosts, clock, to, onAccepted),
+      requestMembers: (to, onAccepted) => requestMembers(hosts, clock, to, onAccepted),
     });
     return () => {
       tracer.fault('healed', number, fault, host?.id);

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { faultyWeather } from '../../properties/support/faultyWeather.js';
-import type { OutgoingMessage, Weather } from '../network/activeFaults.js';
+import { networkFaultHarness } from '../../properties/support/faultyWeather.js';
+import type { ActiveFaults, OutgoingMessage } from '../network/activeFaults.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import { type Fault } from './fault.js';
-import { faults } from './faults.js';
+import { faultRules } from './faults.js';
 
 /** Returns the unreliable links among three servers, as `from to`. */
-function cutLinks(weather: Weather): string[] {
+function cutLinks(weather: ActiveFaults): string[] {
   const links: string[] = [];
   for (const from of [0, 1, 2]) {
     for (const to of [0, 1, 2]) {
@@ -18,13 +18,13 @@ function cutLinks(weather: Weather): string[] {
 
 /** Returns the unreliable links after starting this fault on `server`. */
 function cutBy(fault: Fault, server?: number): string[] {
-  const { weather, begin } = faultyWeather(new VirtualClock());
+  const { weather, begin } = networkFaultHarness(new VirtualClock());
   begin(fault, server);
   return cutLinks(weather);
 }
 
 /** Returns 1,000 messages on one link, after the active faults have been applied to them. */
-function sendMessages(weather: Weather): OutgoingMessage[] {
+function sendMessages(weather: ActiveFaults): OutgoingMessage[] {
   return Array.from({ length: 1_000 }, (_, number) => {
     const [from, to, link] = [0, 1, 1];
     const effects = { isLost: false, extraMs: 0, copies: [], tellOnArrival: [] };
@@ -37,7 +37,7 @@ function sendMessages(weather: Weather): OutgoingMessage[] {
 
 describe('a fault', () => {
   it('has no effect before it starts', () => {
-    const { weather } = faultyWeather(new VirtualClock());
+    const { weather } = networkFaultHarness(new VirtualClock());
     expect(cutLinks(weather)).toEqual([]);
     const isAffected = ({ isLost, extraMs, copies }: OutgoingMessage) =>
       isLost || extraMs > 0 || copies.length > 0;
@@ -58,7 +58,7 @@ describe('a fault', () => {
   });
 
   it('heals idempotently, and leaves other faults active', () => {
-    const { weather, begin } = faultyWeather(new VirtualClock());
+    const { weather, begin } = networkFaultHarness(new VirtualClock());
     const unmute = begin({ kind: 'mute', server: 0 }, 0);
     const undeafen = begin({ kind: 'deafen', server: 0 }, 0);
     expect(cutLinks(weather)).toEqual(['0 1', '0 2', '1 0', '2 0']);
@@ -70,7 +70,7 @@ describe('a fault', () => {
   });
 
   it('does not heal another of the same kind', () => {
-    const { weather, begin } = faultyWeather(new VirtualClock());
+    const { weather, begin } = networkFaultHarness(new VirtualClock());
     const heals = [10, 30, 20].map((percent) => begin({ kind: 'loss', percent }));
     const lost = () => sendMessages(weather).filter(({ isLost }) => isLost).length;
     const lostBefore = lost();
@@ -82,7 +82,7 @@ describe('a fault', () => {
   });
 
   it('counts as having mattered only if it had an effect', () => {
-    const { weather, begin, mattered } = faultyWeather(new VirtualClock());
+    const { weather, begin, mattered } = networkFaultHarness(new VirtualClock());
     const heal = begin({ kind: 'mute', server: 0 }, 0);
     expect([weather.stops(1, 0), mattered()]).toEqual([false, 0]);
     expect([weather.stops(0, 1), mattered()]).toEqual([true, 1]);
@@ -93,7 +93,7 @@ describe('a fault', () => {
   });
 
   it('has catalogue ids and a description of when it matters', () => {
-    for (const { ids, mattersWhen } of Object.values(faults)) {
+    for (const { ids, mattersWhen } of Object.values(faultRules)) {
       expect(ids.length).toBeGreaterThan(0);
       for (const id of ids) expect(id).toMatch(/^[A-Z]\d+$/u);
       expect(mattersWhen).not.toBe('');

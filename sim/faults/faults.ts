@@ -58,7 +58,7 @@ import {
   throttle,
 } from './networkFaults.js';
 
-export const faults: {
+export const faultRules: {
   readonly [K in FaultKind]: FaultRules<Extract<Fault, { kind: K }>>;
 } = {
   partition,
@@ -110,9 +110,9 @@ export const faults: {
 };
 
 /** The fault kinds within Raft's fault model, under which all invariants must hold. */
-export const survivable: readonly FaultKind[] = (Object.keys(faults) as FaultKind[]).filter(
-  (kind) => faults[kind].expected !== 'outside',
-);
+export const survivableKinds: readonly FaultKind[] = (
+  Object.keys(faultRules) as FaultKind[]
+).filter((kind) => faultRules[kind].expected !== 'outside');
 
 /**
  * Whether a fault may be injected. It may not if, together with earlier faults, it would destroy
@@ -122,7 +122,8 @@ export function isSurvivable(
   { fault, host, hosts }: Pick<FaultContext, 'fault' | 'host' | 'hosts'>,
   members: MembershipTracker,
 ): boolean {
-  const destroyed = (faults[fault.kind] as FaultRules).ruins?.({ fault, host, hosts }) ?? [];
+  const destroyed =
+    (faultRules[fault.kind] as FaultRules).destroysStateOf?.({ fault, host, hosts }) ?? [];
   if (destroyed.length === 0) return true;
   const intact = hosts.filter((other) => !other.folder.hasLostState && !destroyed.includes(other));
   const hasIntactQuorum = (voterSets: Halves) =>
@@ -136,6 +137,6 @@ export function isSurvivable(
 }
 
 /** Starts a fault. Returns the function that heals it. */
-export function begin(context: FaultContext): Heal {
-  return (faults[context.fault.kind] as FaultRules).begin(context);
+export function beginFault(context: FaultContext): Heal {
+  return (faultRules[context.fault.kind] as FaultRules).begin(context);
 }

@@ -115,7 +115,7 @@ export const change: FaultRules<FaultOf<'change'>> = {
   ids: ['M1', 'M2', 'M3', 'M4', 'M5', 'M7', 'S5'],
   expected: 'masked',
   mattersWhen: 'the change began',
-  begin: ({ fault: { to }, wishForMembers, mattered }) => wishForMembers(to, mattered),
+  begin: ({ fault: { to }, requestMembers, mattered }) => requestMembers(to, mattered),
 };
 
 export const secondProcess: FaultRules<FaultOf<'secondProcess'>> = {

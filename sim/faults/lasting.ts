@@ -4,7 +4,7 @@
 export type OnFaultEffect = () => void;
 
 /** Adds `fault` to `active` until it heals. Calls `onAllHealed` when the set becomes empty. */
-export function lasting<T>(active: Set<T>, fault: T, onAllHealed: () => void): () => void {
+export function addActiveFault<T>(active: Set<T>, fault: T, onAllHealed: () => void): () => void {
   active.add(fault);
   return () => {
     if (active.delete(fault) && active.size === 0) onAllHealed();
@@ -17,7 +17,7 @@ export function addFaultCallback(
   mattered: OnFaultEffect,
   onAllHealed: () => void,
 ): () => void {
-  return lasting(active, () => mattered(), onAllHealed);
+  return addActiveFault(active, () => mattered(), onAllHealed);
 }
 
 /** Adds a one-shot hook that starts a fault. Healing removes the hook or ends the fault. */

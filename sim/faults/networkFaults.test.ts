@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../machines/messages.js';
-import { faultyWeather } from '../../properties/support/faultyWeather.js';
+import { networkFaultHarness } from '../../properties/support/faultyWeather.js';
 import { appendEntries, vote } from '../../properties/support/script.js';
 import { Network } from '../network/network.js';
 import { VirtualClock } from '../time/virtualClock.js';
@@ -18,7 +18,7 @@ interface Arrival {
 /** Creates a network of three servers, and records every arrival. */
 function startNetwork() {
   const clock = new VirtualClock();
-  const { weather, begin, mattered } = faultyWeather(clock);
+  const { weather, begin, mattered } = networkFaultHarness(clock);
   const network = new Network(clock, 1, weather, ids, []);
   const arrived: Arrival[] = [];
   const open = (server: number) => {
@@ -210,7 +210,7 @@ describe('any fault of the network', () => {
 
 /** Returns, for each server, the servers that can reach it under this fault, including itself. */
 function reachability(servers: number, fault: Fault, server?: number): number[][] {
-  const { weather, begin } = faultyWeather(new VirtualClock(), 1, servers);
+  const { weather, begin } = networkFaultHarness(new VirtualClock(), 1, servers);
   begin(fault, server);
   const numbers = Array.from({ length: servers }, (_, number) => number);
   return numbers.map((to) => numbers.filter((from) => from === to || weather.reaches(from, to)));
@@ -253,7 +253,7 @@ describe('a ring', () => {
 describe('a server that flaps', () => {
   it('is alternately isolated and connected, and counts as unreliable throughout', () => {
     const clock = new VirtualClock();
-    const { weather, begin, mattered } = faultyWeather(clock);
+    const { weather, begin, mattered } = networkFaultHarness(clock);
     clock.runUntil(7);
     const heal = begin({ kind: 'flap', server: 1, everyMs: 10 }, 1);
     const seen: boolean[] = [];

@@ -20,7 +20,8 @@ function partitionRules<F extends Fault>(
     ids,
     expected: 'masked',
     mattersWhen: 'it dropped a message',
-    begin: (context) => context.weather.add({ cuts: cutsOf(context), mattered: context.mattered }),
+    begin: (context) =>
+      context.activeFaults.add({ cuts: cutsOf(context), mattered: context.mattered }),
   };
   return rules;
 }
@@ -69,7 +70,7 @@ export const flap: FaultRules<FaultOf<'flap'>> = {
   ids: ['N13', 'N8'],
   expected: 'masked',
   mattersWhen: 'it dropped a message',
-  begin: ({ host, fault: { everyMs }, clock, weather: activeFaults, mattered }) => {
+  begin: ({ host, fault: { everyMs }, clock, activeFaults, mattered }) => {
     const startMs = clock.nowMs;
     const impairs = linksOf(host!.number);
     const isCut = () => Math.floor((clock.nowMs - startMs) / everyMs) % 2 === 0;
@@ -93,7 +94,7 @@ export const delay: FaultRules<FaultOf<'delay'>> = {
   ids: ['N3', 'N4', 'N19'],
   expected: 'masked',
   mattersWhen: messageWasDelayed,
-  begin: ({ fault: { percent, maxMs }, weather: activeFaults, seed, mattered }) =>
+  begin: ({ fault: { percent, maxMs }, activeFaults, seed, mattered }) =>
     activeFaults.add({
       impairs: () => true,
       touches: (message) => {
@@ -117,7 +118,7 @@ export const slowLink: FaultRules<FaultOf<'slowLink'>> = {
   ids: ['N5'],
   expected: 'masked',
   mattersWhen: messageWasDelayed,
-  begin: ({ host, hosts, fault: { to, extraMs }, weather: activeFaults, mattered }) => {
+  begin: ({ host, hosts, fault: { to, extraMs }, activeFaults, mattered }) => {
     const isAffected = (message: { from: number; to: number }) =>
       message.from === host!.number && message.to === to % hosts.length;
     const addDelay = (message: { from: number; to: number; extraMs: number }) => {
@@ -137,7 +138,7 @@ export const latency: FaultRules<FaultOf<'latency'>> = {
   ids: ['N4', 'N3'],
   expected: 'masked',
   mattersWhen: messageWasDelayed,
-  begin: ({ fault: { meanMs }, weather: activeFaults, seed, mattered }) => {
+  begin: ({ fault: { meanMs }, activeFaults, seed, mattered }) => {
     const drawnMs = (drawn: number) =>
       Math.floor((meanMs * exponentialQuantiles[drawn % 16]!) / 16);
     return activeFaults.add({
@@ -164,7 +165,7 @@ export const throttle: FaultRules<FaultOf<'throttle'>> = {
   ids: ['N6'],
   expected: 'masked',
   mattersWhen: 'a message exceeded the limit',
-  begin: ({ fault: { messages }, clock, weather: activeFaults, mattered }) => {
+  begin: ({ fault: { messages }, clock, activeFaults, mattered }) => {
     /** For each link, the current time slot and the number of messages sent in it. */
     const links: { slot: number; count: number }[] = [];
     return activeFaults.add({
@@ -185,7 +186,7 @@ export const clog: FaultRules<FaultOf<'clog'>> = {
   ids: ['N14', 'N15'],
   expected: 'masked',
   mattersWhen: messageWasDelayed,
-  begin: ({ host, clock, weather: activeFaults, mattered }) => {
+  begin: ({ host, clock, activeFaults, mattered }) => {
     const { number } = host!;
     const waiting: { readonly resume: () => void; readonly origin: number }[] = [];
     const isAffected = (_from: number, to: number) => to === number;
@@ -211,7 +212,7 @@ export const loss: FaultRules<FaultOf<'loss'>> = {
   ids: ['N1'],
   expected: 'masked',
   mattersWhen: 'a message was lost, or a connection broke',
-  begin: ({ fault: { percent }, weather: activeFaults, seed, mattered }) =>
+  begin: ({ fault: { percent }, activeFaults, seed, mattered }) =>
     activeFaults.add({
       impairs: allLinks,
       touches: (message) => {
@@ -228,7 +229,7 @@ export const lossOf: FaultRules<FaultOf<'lossOf'>> = {
   ids: ['N16', 'S3', 'M6'],
   expected: 'masked',
   mattersWhen: 'a message was lost',
-  begin: ({ fault: { type, percent }, weather: activeFaults, seed, mattered }) =>
+  begin: ({ fault: { type, percent }, activeFaults, seed, mattered }) =>
     activeFaults.add({
       impairs: allLinks,
       touches: (message) => {
@@ -258,7 +259,7 @@ export const replay: FaultRules<FaultOf<'replay'>> = {
 
 /** Delivers a percentage of all messages a second time, up to `maxMs` later. */
 function addDuplication(
-  { weather: activeFaults, seed, mattered }: FaultContext,
+  { activeFaults, seed, mattered }: FaultContext,
   percent: number,
   purpose: number,
   maxMs: number,
@@ -283,7 +284,7 @@ export const corruption: FaultRules<FaultOf<'corruption'>> = {
   ids: ['N17'],
   expected: 'masked',
   mattersWhen: 'a damaged message was dropped, or a connection broke',
-  begin: ({ fault: { percent }, weather: activeFaults, seed, mattered }) =>
+  begin: ({ fault: { percent }, activeFaults, seed, mattered }) =>
     activeFaults.add({
       impairs: allLinks,
       touches: (message) => {

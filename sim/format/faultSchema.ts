@@ -1,13 +1,13 @@
 /** The JSON schema of faults, with one variant for each kind. */
 import type { MessageType } from '../../machines/messages.js';
-import { deeds } from '../faults/deeds.js';
+import { triggerDescriptions } from '../faults/deeds.js';
 import type { Fault, FaultKind } from '../faults/fault.js';
 import type { Schema } from './schema.js';
 
 /** The schema of a trigger. */
-export const deedSchema: Schema = {
+export const triggerSchema: Schema = {
   description: 'A trigger: a server action that a fault can wait for.',
-  enum: Object.keys(deeds),
+  enum: Object.keys(triggerDescriptions),
 };
 
 const roles = ['leader', 'follower', 'candidate', 'upToDate', 'onlyUpToDate'] as const;
@@ -19,7 +19,7 @@ const target: Schema = {
   description:
     'A server number from 0; a role, resolved when the fault starts; or a trigger, which ' +
     'starts the fault on the next server that fires it.',
-  anyOf: [serverNumber, { enum: [...roles, ...Object.keys(deeds)] }],
+  anyOf: [serverNumber, { enum: [...roles, ...Object.keys(triggerDescriptions)] }],
 };
 
 const percent: Schema = { type: 'number', minimum: 0, maximum: 100 };
@@ -115,5 +115,5 @@ export const faultSchema: Schema = {
 export const definitions: Readonly<Record<string, Schema>> = {
   fault: faultSchema,
   target,
-  deed: deedSchema,
+  deed: triggerSchema,
 };

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { schedules } from '../../properties/search/schedules.js';
-import { busy, stateMachine } from '../../properties/support/busyRun.js';
+import { busySchedule, stateMachine } from '../../properties/support/busyRun.js';
 import { record } from '../recording.js';
 import { simulate } from '../simulation.js';
 import { parseJsonLines } from './parseJson.js';
@@ -74,7 +74,7 @@ describe('a schedule in a file', () => {
 
 describe('a trace in a file', () => {
   it('matches its schema on every line', () => {
-    const { trace } = record({ schedule: busy, seed: 1, stateMachine, guards: true });
+    const { trace } = record({ schedule: busySchedule, seed: 1, stateMachine, guards: true });
     const servers = ['s1', 's2', 's3'];
     const lines = parseJsonLines(traceText({ seed: 1, servers }, trace), traceSchema, 'f');
     expect(lines).toEqual([{ type: 'trace', version: 1, seed: 1, servers }, ...trace]);

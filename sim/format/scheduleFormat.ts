@@ -1,9 +1,9 @@
 /** Reads and writes schedule files. Every field but `servers` has a default. */
 import { type TurnLimits, turnLimits } from '../../actors/turnLimits.js';
 import { defaultSettings, settingsFlaw } from '../../machines/settings.js';
-import { simulatedClients } from '../clients/sessionClients.js';
+import { simulatedClientSettings } from '../clients/sessionClients.js';
 import type { Schedule } from '../schedule.js';
-import { deedSchema, faultSchema } from './faultSchema.js';
+import { faultSchema, triggerSchema } from './faultSchema.js';
 import { lineOfPath } from './jsonLocation.js';
 import { BadInput, parseJson } from './parseJson.js';
 import type { Schema } from './schema.js';
@@ -40,7 +40,7 @@ const settings = Object.fromEntries(
 
 /** The minimum is 1, because a limit of 0 would reject every request. */
 const clientSettings = Object.fromEntries(
-  Object.entries(simulatedClients).map(([name, value]): [string, Schema] => [
+  Object.entries(simulatedClientSettings).map(([name, value]): [string, Schema] => [
     name,
     { type: name.endsWith('Ms') ? 'number' : 'integer', minimum: 1, default: value },
   ]),
@@ -89,7 +89,7 @@ export const scheduleSchema: Schema = {
         type: 'object',
         additionalProperties: false,
         required: ['at', 'dur', 'fault'],
-        properties: { at: instant, when: deedSchema, dur: duration, fault: faultSchema },
+        properties: { at: instant, when: triggerSchema, dur: duration, fault: faultSchema },
       },
     },
     load: {

@@ -3,10 +3,10 @@
  * It keeps one session per group, using the production session client.
  */
 import { type Codec, jsonCodec } from '../../actors/applying/stateMachine.js';
-import { SessionClient, type TakeOutcome } from '../../actors/client/sessionClient.js';
+import { type OutcomeCallback, SessionClient } from '../../actors/client/sessionClient.js';
 import type { Clock } from '../../actors/time/clock.js';
 import { ClientPort } from '../clients/clientPort.js';
-import { simulatedClients } from '../clients/sessionClients.js';
+import { simulatedClientSettings } from '../clients/sessionClients.js';
 import type { Simulation } from '../simulation.js';
 
 export interface GroupClientOptions {
@@ -36,11 +36,16 @@ export class GroupClient {
    * Sends one request to a group. An error from its state machine is a normal outcome. Returns a
    * function that aborts the request.
    */
-  send(group: string, kind: 'command' | 'query', request: unknown, done: TakeOutcome): () => void {
+  send(
+    group: string,
+    kind: 'command' | 'query',
+    request: unknown,
+    done: OutcomeCallback,
+  ): () => void {
     const session = this.#sessions.get(group) ?? this.#sessionWith(group);
     this.#sessions.set(group, session);
     const { codec = jsonCodec } = this.#options;
-    const requestId = session.ask(kind, codec.encode(request), this.#options.timeoutMs, done);
+    const requestId = session.submit(kind, codec.encode(request), this.#options.timeoutMs, done);
     return () => session.abort(requestId);
   }
 
@@ -67,7 +72,7 @@ export class GroupClient {
         },
       },
       clock,
-      settings: simulatedClients,
+      settings: simulatedClientSettings,
     });
   }
 }

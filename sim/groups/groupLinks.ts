@@ -3,9 +3,9 @@ import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Heal } from '../faults/heal.js';
-import { lasting } from '../faults/lasting.js';
+import { addActiveFault } from '../faults/lasting.js';
 import type { Simulation } from '../simulation.js';
-import { rightClock } from '../time/rightClock.js';
+import { exactClock } from '../time/rightClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { GroupClient, type GroupClientOptions } from './groupClient.js';
 import { SyncPromise } from './syncPromise.js';
@@ -39,7 +39,7 @@ export class GroupLinks {
 
   /** Partitions a group from all other groups, until the returned function is called. */
   cutOff(group: string): Heal {
-    return lasting(this.#cutOffs, { group }, () => {});
+    return addActiveFault(this.#cutOffs, { group }, () => {});
   }
 
   /**
@@ -66,7 +66,7 @@ export class GroupLinks {
     const runInProcess = (run: () => void) => {
       if (host.actor === actor) host.whenRunning(() => host.actor === actor && run());
     };
-    const baseClock = rightClock(this.#clock);
+    const baseClock = exactClock(this.#clock);
     const clock: Clock = {
       ...baseClock,
       schedule: (ms, run) => baseClock.schedule(ms, () => runInProcess(run)),

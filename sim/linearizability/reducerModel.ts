@@ -1,5 +1,5 @@
 /** Turns the reducer of a replicated state machine into its own sequential specification. */
-import { ownCopy } from '../../actors/applying/ownCopy.js';
+import { deepCopy } from '../../actors/applying/ownCopy.js';
 import type { Model } from './model.js';
 
 /** The argument of `fromReducer`, restricted to reducers that ignore the log entry. */
@@ -14,7 +14,7 @@ export interface Reducer<S, C, R> {
  */
 export function reducerModel<S, C, R>(reducer: Reducer<S, C, R>): Model<S, C | undefined, R | S> {
   const applyCommand = (state: S, command: C | undefined) =>
-    command === undefined ? { state, result: state } : reducer.apply(ownCopy(state), command);
+    command === undefined ? { state, result: state } : reducer.apply(deepCopy(state), command);
   return {
     initial: reducer.initial,
     step(state, command, output) {

@@ -52,7 +52,7 @@ export interface NetworkFault {
   readonly mattered: () => void;
 }
 
-export class Weather {
+export class ActiveFaults {
   #faults: readonly NetworkFault[] = [];
 
   /** Activates a fault. Returns a function that removes it. */

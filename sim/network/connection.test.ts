@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Forwarded, ForwardRequest } from '../../actors/transport/transport.js';
-import { faultyWeather } from '../../properties/support/faultyWeather.js';
+import { networkFaultHarness } from '../../properties/support/faultyWeather.js';
 import { VirtualClock } from '../time/virtualClock.js';
 import { Network } from './network.js';
 
@@ -14,7 +14,7 @@ function request(number: number): ForwardRequest {
 /** Creates a network in which s2 records forwarded requests, and responds if `responds` is set. */
 function startNetwork({ responds = true, seed = 1 } = {}) {
   const clock = new VirtualClock();
-  const { weather, begin } = faultyWeather(clock, seed);
+  const { weather, begin } = networkFaultHarness(clock, seed);
   const network = new Network(clock, seed, weather, ids, []);
   const arrived: Forwarded[] = [];
   const [from, to] = [0, 1].map((server) => {

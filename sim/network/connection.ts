@@ -6,12 +6,16 @@
  */
 
 import {
-  decodeAnswer,
-  decodeRequest,
-  encodeAnswer,
-  encodeRequest,
+  decodeForwardRequest,
+  decodeForwardResponse,
+  encodeForwardRequest,
+  encodeForwardResponse,
 } from '../../actors/transport/forwardFormat.js';
-import { answers, PendingAnswers, type TakeAnswer } from '../../actors/transport/pendingAnswers.js';
+import {
+  PendingRequests,
+  type ResponseCallback,
+  transportResponses,
+} from '../../actors/transport/pendingAnswers.js';
 import type {
   ForwardAnswer,
   Forwarded,
@@ -21,7 +25,7 @@ import type {
 import { ByteWriter } from '../../actors/wire/bytes.js';
 import { draw, purposes } from '../chance.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import type { Weather } from './activeFaults.js';
+import type { ActiveFaults } from './activeFaults.js';
 
 /** Minimum latency, in ms. Up to 1 ms of jitter is added. */
 const latencyMs = 1;
@@ -40,7 +44,7 @@ export interface ConnectionEnd {
 
 export interface SimulatedConnectionOptions {
   readonly clock: VirtualClock;
-  readonly activeFaults: Weather;
+  readonly activeFaults: ActiveFaults;
   readonly seed: number;
   /** Identifies the connection within its run, and keys its random draws. */
   readonly key: readonly [link: number, count: number];
@@ -69,7 +73,7 @@ interface Direction {
 
 export class SimulatedConnection implements ForwardStream {
   readonly #options: SimulatedConnectionOptions;
-  readonly #pending = new PendingAnswers();
+  readonly #pending = new PendingRequests();
   /** By request id, the callbacks to run if the connection breaks before the response is sent. */
   readonly #goneCallbacks = new Map<number, () => void>();
   readonly #requests: Direction;
@@ -102,20 +106,23 @@ export class SimulatedConnection implements ForwardStream {
     };
   }
 
-  request(request: ForwardRequest, answer: TakeAnswer): void {
+  request(request: ForwardRequest, answer: ResponseCallback): void {
     if (this.#isBroken || this.#isClosed) {
       const { clock, from } = this.#options;
-      clock.schedule(latencyMs, () => from.isOpen && from.hear(() => answer(answers.notConnected)));
+      clock.schedule(
+        latencyMs,
+        () => from.isOpen && from.hear(() => answer(transportResponses.notConnected)),
+      );
       return;
     }
     const writer = new ByteWriter();
-    encodeRequest(writer, this.#pending.add(answer), this.#options.term, request);
+    encodeForwardRequest(writer, this.#pending.add(answer), this.#options.term, request);
     this.#send(this.#requests, writer.finish().slice());
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#pending.settleAll(answers.streamEnded);
+    this.#pending.settleAll(transportResponses.streamEnded);
   }
 
   /** Breaks the connection, and notifies the dialer if it is still running. */
@@ -128,7 +135,7 @@ export class SimulatedConnection implements ForwardStream {
       if (!from.isOpen) return;
       from.hear(() => {
         if (!this.#isClosed) onEnded?.();
-        this.#pending.settleAll(answers.streamEnded);
+        this.#pending.settleAll(transportResponses.streamEnded);
       });
     });
   }
@@ -165,7 +172,7 @@ export class SimulatedConnection implements ForwardStream {
 
   #receiveRequest(bytes: Uint8Array): void {
     if (!this.#options.to.isOpen) return;
-    const { id, term, ...request } = decodeRequest(bytes);
+    const { id, term, ...request } = decodeForwardRequest(bytes);
     let isAnswered = false;
     const answer = (response: ForwardAnswer) => {
       isAnswered = true;
@@ -177,7 +184,7 @@ export class SimulatedConnection implements ForwardStream {
       else this.#goneCallbacks.set(id, run);
     };
     const forwarded = { ...request, term: term === 0 ? undefined : term, answer, whenGone };
-    if (!this.#options.onRequest(forwarded)) answer(answers.nobodyListens);
+    if (!this.#options.onRequest(forwarded)) answer(transportResponses.noHandler);
   }
 
   /** Runs the `whenGone` callbacks, unless the server has died. */
@@ -192,12 +199,12 @@ export class SimulatedConnection implements ForwardStream {
     this.#goneCallbacks.delete(id);
     if (this.#isBroken || !this.#options.to.isOpen) return;
     const writer = new ByteWriter();
-    encodeAnswer(writer, id, answer);
+    encodeForwardResponse(writer, id, answer);
     this.#send(this.#responses, writer.finish().slice());
   }
 
   #receiveResponse(bytes: Uint8Array): void {
-    const { id, answer } = decodeAnswer(bytes);
+    const { id, answer } = decodeForwardResponse(bytes);
     if (this.#options.from.isOpen) this.#pending.settle(id, answer);
   }
 }

@@ -3,7 +3,7 @@ import { Subject } from '../../actors/observing/subject.js';
 import type { Forwarded, TransportNotice } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
 import type { ConnectionEnd, SimulatedConnection } from './connection.js';
-import type { Hands } from './peerIdentity.js';
+import type { PeerVerifier } from './peerIdentity.js';
 
 export class Endpoint implements ConnectionEnd {
   readonly messages$ = new Subject<Message>();
@@ -16,7 +16,7 @@ export class Endpoint implements ConnectionEnd {
   readonly connections: SimulatedConnection[] = [];
   isOpen = false;
   /** The peer checks of this process; undefined until the endpoint opens. */
-  hands: Hands | undefined;
+  hands: PeerVerifier | undefined;
 
   constructor(hear: (run: () => void) => void) {
     this.hear = hear;

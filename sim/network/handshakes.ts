@@ -3,16 +3,16 @@ import type { Newcomer, TransportOptions } from '../../actors/transport/transpor
 import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import type { Weather } from './activeFaults.js';
+import type { ActiveFaults } from './activeFaults.js';
 import type { Endpoint } from './endpoint.js';
-import { Hands, type StoreIds } from './peerIdentity.js';
+import { PeerVerifier, type StoreIds } from './peerIdentity.js';
 
 /** One-way latency of a handshake message, in ms. */
 const latencyMs = 1;
 
 export interface HandshakesOptions {
   readonly clock: VirtualClock;
-  readonly activeFaults: Weather;
+  readonly activeFaults: ActiveFaults;
   readonly ids: readonly ServerId[];
   /** The current endpoint of each server. */
   readonly endpoints: readonly (Endpoint | undefined)[];
@@ -48,10 +48,10 @@ export class Handshakes {
   }
 
   /** Creates the peer checks for a process that is opening its transport. */
-  handsOf(endpoint: Endpoint, options: TransportOptions): Hands {
-    if (!this.areTold) return new Hands(options, this.#stores);
+  handsOf(endpoint: Endpoint, options: TransportOptions): PeerVerifier {
+    if (!this.areTold) return new PeerVerifier(options, this.#stores);
     const knownStores = new Map(Object.entries(options.knownStores));
-    return new Hands(options, knownStores, (serverId, storeId) => {
+    return new PeerVerifier(options, knownStores, (serverId, storeId) => {
       const notice = { type: 'metStore', serverId, storeId } as const;
       endpoint.hear(() => endpoint.notices$.next(notice));
     });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../machines/messages.js';
-import { faultyWeather } from '../../properties/support/faultyWeather.js';
+import { networkFaultHarness } from '../../properties/support/faultyWeather.js';
 import { appendEntries, vote } from '../../properties/support/script.js';
 import type { Deviation } from '../schedule.js';
 import { VirtualClock } from '../time/virtualClock.js';
@@ -11,7 +11,7 @@ const ids = ['s1', 's2', 's3'];
 /** Creates a network of three open servers, and records its deliveries. */
 function startNetwork({ seed = 1, deviations = [] as readonly Deviation[] } = {}) {
   const clock = new VirtualClock();
-  const { weather, begin } = faultyWeather(clock, seed);
+  const { weather, begin } = networkFaultHarness(clock, seed);
   const network = new Network(clock, seed, weather, ids, deviations);
   const delivered: { link: string; number: number; sentAt: number; at: number }[] = [];
   network.onDelivery = ({ from, to, message, sentAt }: MessageTransit) => {

@@ -11,7 +11,7 @@ import type { Message } from '../../machines/messages.js';
 import { draw, purposes } from '../chance.js';
 import type { Deviation } from '../schedule.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import type { OutgoingMessage, Weather } from './activeFaults.js';
+import type { ActiveFaults, OutgoingMessage } from './activeFaults.js';
 import { type ConnectionEnd, SimulatedConnection } from './connection.js';
 import { Endpoint } from './endpoint.js';
 import { Handshakes } from './handshakes.js';
@@ -41,7 +41,7 @@ interface InFlightMessage {
 export class Network {
   readonly #clock: VirtualClock;
   readonly #seed: number;
-  readonly #activeFaults: Weather;
+  readonly #activeFaults: ActiveFaults;
   readonly #ids: readonly ServerId[];
   readonly meetings: Handshakes;
   readonly #endpoints: (Endpoint | undefined)[] = [];
@@ -66,7 +66,7 @@ export class Network {
   constructor(
     clock: VirtualClock,
     seed: number,
-    activeFaults: Weather,
+    activeFaults: ActiveFaults,
     ids: readonly ServerId[],
     deviations: readonly Deviation[],
     dispatch: (to: number, deliver: () => void) => void = (_to, deliver) => deliver(),

@@ -9,7 +9,7 @@ import type { ServerId } from '../../machines/entry.js';
 /** The store id that was first seen for each server. */
 export type StoreIds = Map<ServerId, string>;
 
-export class Hands {
+export class PeerVerifier {
   readonly storeId: string;
   readonly #stores: StoreIds;
   readonly #onNewPeer: (serverId: ServerId, storeId: string) => void;

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { patienceMs } from '../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../properties/support/eventually.js';
 import { brokenFilm, eventfulFilm } from './pageFilms.fixture.js';
 import { toHtml } from './toHtml.js';
 
@@ -19,7 +19,7 @@ if (isWithoutBrowser) {
   );
 }
 /** Options for polling asynchronous effects in the browser. */
-const pollOptions = { timeout: patienceMs };
+const pollOptions = { timeout: hangTimeoutMs };
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-page-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -91,7 +91,7 @@ describe.skipIf(isWithoutBrowser)('the page', () => {
     pageOptions: Parameters<Browser['newPage']>[0] = {},
   ): Promise<Page> {
     const page = await browser.newPage({ viewport: { width: 1_300, height: 850 }, ...pageOptions });
-    page.setDefaultTimeout(patienceMs);
+    page.setDefaultTimeout(hangTimeoutMs);
     page.on('pageerror', (error) => problems.push(String(error)));
     page.on('console', (message) => problems.push(message.text()));
     page.on('request', (request) => {

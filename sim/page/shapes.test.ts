@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { freeLabelX, type LineSegment, Scale } from './shapes.js';
-import { text } from './svgText.js';
+import { escapeXml } from './svgText.js';
 
 describe('a scale', () => {
   const scale = new Scale({ from: 100, to: 300, left: 50, right: 450 });
@@ -22,7 +22,7 @@ describe('a scale', () => {
 
 describe('markup escaping', () => {
   it('escapes text for elements and attributes', () => {
-    expect(text('<a href="x">&')).toBe('&lt;a href=&quot;x&quot;&gt;&amp;');
+    expect(escapeXml('<a href="x">&')).toBe('&lt;a href=&quot;x&quot;&gt;&amp;');
   });
 });
 

@@ -3,7 +3,7 @@
  * faults and client operations.
  */
 import type { Arrow, Bar, Lane, PageRun, RoleSpan } from './pageRun.js';
-import { text, textWidth, wrapText } from './svgText.js';
+import { escapeXml, textWidth, wrapText } from './svgText.js';
 
 export interface ScaleOptions {
   /** The time range, in virtual ms. */
@@ -129,9 +129,10 @@ export function summary({ violation, seed, endMs }: PageRun): string {
 export function headline(run: PageRun, { left, right }: HeadlineBounds) {
   const { violation } = run;
   const textLine = (kind: string, line: string, row: number) =>
-    `<text class="${kind}" x="${left}" y="${30 + (row + 1) * lineHeight}">${text(line)}</text>`;
+    `<text class="${kind}" x="${left}" y="${30 + (row + 1) * lineHeight}">` +
+    `${escapeXml(line)}</text>`;
   if (violation === undefined) {
-    const title = `<text class="title held" x="${left}" y="28">${text(summary(run))}</text>`;
+    const title = `<text class="title held" x="${left}" y="28">${escapeXml(summary(run))}</text>`;
     return { shapes: [title], bottom: 36 };
   }
   const verdict = `${violation.law} is violated`;
@@ -139,7 +140,7 @@ export function headline(run: PageRun, { left, right }: HeadlineBounds) {
   const detail = truncateLines(wrapText(violationDetail(violation), right - left));
   return {
     shapes: [
-      `<text class="title broken" x="${left}" y="28">${text(verdict)}</text>`,
+      `<text class="title broken" x="${left}" y="28">${escapeXml(verdict)}</text>`,
       ...sentence.map((line, row) => textLine('sentence', line, row)),
       ...detail.map((line, row) => textLine('said broken', line, sentence.length + row)),
     ],
@@ -282,7 +283,7 @@ export function laneShapes(run: PageRun, scale: Scale, layout: LaneLayout): stri
   return run.lanes.flatMap((lane, laneIndex) => {
     const y = laneY(layout, laneIndex);
     return [
-      `<text class="name" x="12" y="${y + 4}">${text(lane.id)}</text>`,
+      `<text class="name" x="12" y="${y + 4}">${escapeXml(lane.id)}</text>`,
       `<path class="grid" d="M${scale.left} ${y}H${scale.right}"/>`,
       ...lane.spans.flatMap((span) => spanShape(span, scale, y)),
       ...logShapes(lane, scale, y + logTop, indexMax),
@@ -307,7 +308,7 @@ export function markShapes(
     const shiftedX = Math.min(freeLabelX(layout.lines, strip), lastX);
     return [
       `<path class="entry" d="M${x} ${y}H${scale.x(to)}"/>`,
-      `<text class="small broken term" x="${shiftedX}" y="${y + 13}">${text(label)}</text>`,
+      `<text class="small broken term" x="${shiftedX}" y="${y + 13}">${escapeXml(label)}</text>`,
     ];
   });
 }
@@ -377,7 +378,8 @@ export function bandShapes(run: PageRun, scale: Scale, { top, laneHeight }: Lane
       const y = top + rows[index]! * bandRowHeight + 8;
       const bandWidth = Math.max(x2 - x1, 1.5);
       return [
-        `<text class="said fault" x="${labelX(x1, name, scale)}" y="${y}">${text(name)}</text>`,
+        `<text class="said fault" x="${labelX(x1, name, scale)}" y="${y}">` +
+          `${escapeXml(name)}</text>`,
         `<path class="line fault" d="M${x1} ${y + 4}H${x1 + bandWidth}"/>`,
         ...lanes.map(
           (lane) =>
@@ -436,7 +438,7 @@ function barShape(
   }
   const label = output === undefined ? title : `${title} → ${output}`;
   if (x2 + 8 + textWidth(label) > labelLimitX) return shapes;
-  return [...shapes, `<text class="small" x="${x2 + 4}" y="${y + 8.5}">${text(label)}</text>`];
+  return [...shapes, `<text class="small" x="${x2 + 4}" y="${y + 8.5}">${escapeXml(label)}</text>`];
 }
 
 /** Returns a vertical line through all lanes at the time of the violation, if visible. */

@@ -8,7 +8,7 @@ const escapes: Readonly<Record<string, string>> = {
 };
 
 /** Escapes text for element content or a quoted attribute. */
-export function text(content: string): string {
+export function escapeXml(content: string): string {
   return content.replaceAll(/[&<>"]/gu, (character) => escapes[character]!);
 }
 

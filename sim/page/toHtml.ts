@@ -6,7 +6,7 @@ import type { Film } from './film.js';
 import { pageScript, pageStyle } from './pageParts.js';
 import { type PageOptions, type PageRun, pageRun } from './pageRun.js';
 import { customProperties, darkPalette, lightPalette } from './palette.js';
-import { text } from './svgText.js';
+import { escapeXml } from './svgText.js';
 
 /** Returns the HTML page of a run. */
 export function toHtml(film: Film, options: PageOptions = {}): string {
@@ -19,7 +19,7 @@ export function toHtml(film: Film, options: PageOptions = {}): string {
     '<meta name="viewport" content="width=device-width, initial-scale=1">',
     // Keeps browsers from requesting a favicon.
     '<link rel="icon" href="data:,">',
-    `<title>${text(verdictText(run))} - raftchart</title>`,
+    `<title>${escapeXml(verdictText(run))} - raftchart</title>`,
     `<style>\n${themeStyles()}\n${pageStyle}</style>`,
     '</head>',
     '<body>',
@@ -63,21 +63,23 @@ function header(run: PageRun): string[] {
   const { violation, command, schedule, explanation } = run;
   const kind = violation === undefined ? 'held' : 'broken';
   const violationHtml = violation && [
-    `<p class="sentence">Invariant: ${text(violation.sentence)}</p>`,
-    `<p id="where">Violated at ${violation.at} ms by ${text(violation.server)}: ` +
-      `${text(violation.detail)} </p>`,
+    `<p class="sentence">Invariant: ${escapeXml(violation.sentence)}</p>`,
+    `<p id="where">Violated at ${violation.at} ms by ${escapeXml(violation.server)}: ` +
+      `${escapeXml(violation.detail)} </p>`,
   ];
   // A linearizability violation already has the explanation as its detail.
   const showsExplanation = explanation !== undefined && violation?.detail !== explanation;
   return [
     '<header>',
-    `<h1 class="${kind}">${text(verdictText(run))}</h1>`,
+    `<h1 class="${kind}">${escapeXml(verdictText(run))}</h1>`,
     ...(violationHtml ?? []),
-    ...(showsExplanation ? [`<p>The history is not linearizable: ${text(explanation)}</p>`] : []),
-    `<p class="facts">${text(statistics(run))}</p>`,
+    ...(showsExplanation
+      ? [`<p>The history is not linearizable: ${escapeXml(explanation)}</p>`]
+      : []),
+    `<p class="facts">${escapeXml(statistics(run))}</p>`,
     ...(command === undefined ? [] : copyableCommand('command', command)),
     '<details><summary>Schedule</summary>',
-    `<pre id="schedule" tabindex="0">${text(schedule)}</pre>`,
+    `<pre id="schedule" tabindex="0">${escapeXml(schedule)}</pre>`,
     '<button type="button" data-copies="schedule">Copy the schedule</button>',
     '</details>',
     '</header>',
@@ -86,7 +88,7 @@ function header(run: PageRun): string[] {
 
 function copyableCommand(id: string, command: string): string[] {
   return [
-    `<p class="again">To replay: <code id="${id}">${text(command)}</code>`,
+    `<p class="again">To replay: <code id="${id}">${escapeXml(command)}</code>`,
     `<button type="button" data-copies="${id}">Copy</button></p>`,
   ];
 }
@@ -176,8 +178,8 @@ const keyDescriptions: readonly (readonly [keys: string, what: string])[] = [
 
 function keyTable(): string[] {
   const rows = keyDescriptions.map(([keys, description]) => {
-    const keyCaps = keys.split(' ').map((key) => `<kbd>${text(key)}</kbd>`);
-    return `<tr><th>${keyCaps.join(' ')}</th><td>${text(description)}</td></tr>`;
+    const keyCaps = keys.split(' ').map((key) => `<kbd>${escapeXml(key)}</kbd>`);
+    return `<tr><th>${keyCaps.join(' ')}</th><td>${escapeXml(description)}</td></tr>`;
   });
   return [
     '<dialog id="keys" aria-label="Keys"><h2>Keys</h2>',

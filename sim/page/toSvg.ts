@@ -21,7 +21,7 @@ import {
   violationShapes,
 } from './shapes.js';
 import { svgStyle } from './svgStyle.js';
-import { text } from './svgText.js';
+import { escapeXml } from './svgText.js';
 
 /** A time range, in virtual ms. */
 export interface TimeRange {
@@ -83,7 +83,7 @@ export function toSvg(film: Film, range?: TimeRange, annotations: Annotations = 
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${notes.bottom}" ` +
       `width="${width}" height="${notes.bottom}" role="img">`,
-    `<title>${text(summary(run))}</title>`,
+    `<title>${escapeXml(summary(run))}</title>`,
     `<style>${svgStyle()}</style>`,
     `<rect class="paper" width="${width}" height="${notes.bottom}"/>`,
     ...heading.shapes,
@@ -127,7 +127,7 @@ function omissionNote(count: number): string[] {
 function noteShapes(notes: readonly string[], top: number) {
   const shapes = notes.map((note, line) => {
     const y = top + (line + 1) * lineHeight;
-    return `<text class="note" x="${left}" y="${y}" xml:space="preserve">${text(note)}</text>`;
+    return `<text class="note" x="${left}" y="${y}" xml:space="preserve">${escapeXml(note)}</text>`;
   });
   return { shapes, bottom: top + (notes.length === 0 ? 0 : notes.length * lineHeight + 12) };
 }

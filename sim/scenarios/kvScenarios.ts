@@ -1,7 +1,7 @@
 /** The key-value rows of the scenario table (K1 to K22). */
 import { type Clerk, Clerks } from './clerks.js';
 import { kvMachine } from './lab/kvMachine.js';
-import { electionMs, type Lab } from './lab/lab.js';
+import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Task } from './lab/task.js';
 import { appendTokens, checkTokens, token } from './lab/tokens.js';
@@ -79,18 +79,18 @@ function playRound(lab: Lab, options: RoundOptions, clients: readonly Clerk[]): 
   const workers = clients.map((clerk, client) =>
     lab.spawn(clientLoop(lab, options, { clerk, client, appended, round })),
   );
-  if (options.partitions === true) lab.sleep(electionMs);
+  if (options.partitions === true) lab.sleep(labElectionTimeoutMs);
   const partitioners = options.partitions === true ? [lab.spawn(partitionLoop(lab, round))] : [];
   lab.sleep(roundMs);
   round.isOver = true;
   if (options.partitions === true) {
-    lab.join(partitioners, 2 * electionMs);
+    lab.join(partitioners, 2 * labElectionTimeoutMs);
     lab.heal();
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
   }
   if (options.restarts === true) {
     lab.crash(...lab.numbers);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     lab.restart(...lab.numbers);
   }
   lab.join(workers, settledWithinMs);
@@ -136,7 +136,7 @@ function* clientLoop(
 function* partitionLoop(lab: Lab, round: { readonly isOver: boolean }): Task {
   while (!round.isOver) {
     lab.partition(lab.numbers.filter(() => lab.draw(2) === 0));
-    yield electionMs + lab.draw(200);
+    yield labElectionTimeoutMs + lab.draw(200);
   }
 }
 
@@ -213,14 +213,14 @@ const onePartition: Scenario = {
     clerks.checkValue(majorityClerk, '1', '14');
     const putting = lab.spawn(clerks.clerk(minority[0]).put('1', '15'));
     const getting = lab.spawn(clerks.clerk(minority[1]).get('1'));
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
     clerks.checkValue(majorityClerk, '1', '14');
     clerks.perform(majorityClerk.put('1', '16'));
     clerks.checkValue(majorityClerk, '1', '16');
     assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
     lab.heal();
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     lab.join([putting, getting], 3_000);
     clerks.checkValue(clerks.clerk(), '1', '15');
     clerks.checkHistory(true);
@@ -241,7 +241,7 @@ const snapshotRpc: Scenario = {
     clerks.checkValue(clerk, 'a', 'A');
     lab.partition([2]);
     for (let i = 0; i < 50; i++) clerks.perform(clerk.put(String(i), String(i)));
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     clerks.perform(clerk.put('b', 'B'));
     lab.checkRaftState(raftStateBytesMax);
     lab.partition([1]);

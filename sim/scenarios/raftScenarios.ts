@@ -1,6 +1,6 @@
 /** The Raft rows of the scenario table (R1 to R28). */
 
-import { electionMs, type Lab } from './lab/lab.js';
+import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Task } from './lab/task.js';
 import type { Scenario } from './scenario.js';
@@ -19,7 +19,7 @@ const initialElection: Scenario = {
     lab.sleep(50);
     const term = lab.checkTerms();
     assertThat(term >= 1, `the term is ${term}`);
-    lab.sleep(2 * electionMs);
+    lab.sleep(2 * labElectionTimeoutMs);
     assertThat(lab.checkTerms() === term, `the term was ${term}, and changed without a reason`);
     lab.checkOneLeader();
   },
@@ -37,7 +37,7 @@ const reElection: Scenario = {
     lab.connect(first);
     const second = checkOnlyLeader(lab);
     lab.disconnect(second, lab.after(second));
-    lab.sleep(2 * electionMs);
+    lab.sleep(2 * labElectionTimeoutMs);
     lab.checkNoLeader();
     lab.connect(lab.after(second));
     lab.checkOneLeader();
@@ -104,7 +104,7 @@ const concurrentStarts: Scenario = {
   servers: 3,
   run(lab) {
     for (let attempt = 0; attempt < 5; attempt++) {
-      if (attempt > 0) lab.sleep(3 * electionMs);
+      if (attempt > 0) lab.sleep(3 * labElectionTimeoutMs);
       const leader = lab.checkOneLeader();
       const first = lab.start(leader, 1);
       if (first === undefined) continue;
@@ -134,7 +134,7 @@ const rpcCount: Scenario = {
     assertThat(rpcs >= 1 && rpcs <= 30, `an election took ${rpcs} RPCs`);
     assertThat(agreeInOneTerm(lab), 'the term changed in every attempt');
     const before = lab.rpcs;
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     const idle = lab.rpcs - before;
     assertThat(idle <= 60, `a second of idleness took ${idle} RPCs`);
   },
@@ -143,7 +143,7 @@ const rpcCount: Scenario = {
 /** Submits 12 commands and checks the message count. Returns false if the term kept changing. */
 function agreeInOneTerm(lab: Lab): boolean {
   for (let attempt = 0; attempt < 5; attempt++) {
-    if (attempt > 0) lab.sleep(3 * electionMs);
+    if (attempt > 0) lab.sleep(3 * labElectionTimeoutMs);
     const leader = lab.checkOneLeader();
     const before = lab.sent.messages;
     const first = lab.start(leader, 1);
@@ -189,13 +189,13 @@ const followerFailure: Scenario = {
     const leader = lab.checkOneLeader();
     lab.disconnect(lab.after(leader));
     lab.agreeOn(102, 2);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     lab.agreeOn(103, 2);
     const last = lab.checkOneLeader();
     lab.disconnect(lab.after(last), lab.after(last, 2));
     const { index } = lab.mustStart(last, 104);
     assertThat(index === 4, `the command went to ${index}, not 4`);
-    lab.sleep(2 * electionMs);
+    lab.sleep(2 * labElectionTimeoutMs);
     lab.checkUncommitted(4);
   },
 };
@@ -209,11 +209,11 @@ const leaderFailure: Scenario = {
     lab.agreeOn(101, 3);
     lab.disconnect(lab.checkOneLeader());
     lab.agreeOn(102, 2);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     lab.agreeOn(103, 2);
     lab.disconnect(lab.checkOneLeader());
     for (const server of lab.numbers) lab.start(server, 104);
-    lab.sleep(2 * electionMs);
+    lab.sleep(2 * labElectionTimeoutMs);
     lab.checkUncommitted(4);
   },
 };
@@ -229,12 +229,12 @@ const failAgree: Scenario = {
     lab.disconnect(follower);
     lab.agreeOn(102, 2);
     lab.agreeOn(103, 2);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     lab.agreeOn(104, 2);
     lab.agreeOn(105, 2);
     lab.connect(follower);
     lab.agreeOn(106, 3, true);
-    lab.sleep(electionMs);
+    lab.sleep(labElectionTimeoutMs);
     lab.agreeOn(107, 3, true);
   },
 };
@@ -251,7 +251,7 @@ const failNoAgree: Scenario = {
     lab.disconnect(...disconnected);
     const { index } = lab.mustStart(leader, 20);
     assertThat(index === 2, `the command went to ${index}, not 2`);
-    lab.sleep(2 * electionMs);
+    lab.sleep(2 * labElectionTimeoutMs);
     lab.checkUncommitted(2);
     lab.connect(...disconnected);
     const next = lab.mustStart(lab.checkOneLeader(), 30).index;
@@ -362,7 +362,7 @@ const persist2: Scenario = {
       lab.agreeOn(++command, 3, true);
       lab.crash(leader, c!, d!);
       lab.restart(a!, b!);
-      lab.sleep(electionMs);
+      lab.sleep(labElectionTimeoutMs);
       lab.restart(c!);
       lab.agreeOn(++command, 3, true);
       lab.restart(d!, leader);
@@ -497,12 +497,12 @@ function churn(lab: Lab): void {
     if (lab.draw(1_000) < 200) lab.crash(lab.draw(5));
     lab.sleep(700);
   }
-  lab.sleep(electionMs);
+  lab.sleep(labElectionTimeoutMs);
   lab.setUnreliable(false);
   lab.restart(...lab.numbers);
   load.isOver = true;
-  lab.join(clients, electionMs);
-  lab.sleep(electionMs);
+  lab.join(clients, labElectionTimeoutMs);
+  lab.sleep(labElectionTimeoutMs);
   const last = lab.agreeOn(lab.draw(2 ** 31), 5, true);
   assertThat(lab.applied.serversAt(last) === 5, 'a server has not applied all commands');
   const final = new Set(lab.applied.commands.slice(0, last));

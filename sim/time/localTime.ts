@@ -66,7 +66,7 @@ export class LocalTime {
    * Converts a local duration to virtual ms. Rounds up to 1/1,024 ms, so that a timer for a tiny
    * remainder still advances the clock.
    */
-  virtual(ms: number): number {
+  toVirtualMs(ms: number): number {
     for (const { amount, mattered } of this.#drifts) if (amount() !== 0) mattered();
     return Math.ceil((ms / this.#rate) * 1_024) / 1_024;
   }
@@ -108,7 +108,7 @@ export function processClock(
     wallMs: () => time.wallMs,
     schedule: (ms, run) => {
       let isCancelled = false;
-      const timer = scheduleIfAlive(time.virtual(ms), () => isCancelled || run());
+      const timer = scheduleIfAlive(time.toVirtualMs(ms), () => isCancelled || run());
       return () => {
         isCancelled = true;
         timer.run = undefined;

@@ -5,8 +5,8 @@
 
 import type { Heal } from '../faults/heal.js';
 import {
+  addActiveFault,
   addFaultCallback,
-  lasting,
   type OnFaultEffect,
   reportMattered,
 } from '../faults/lasting.js';
@@ -51,7 +51,7 @@ export class ProcessScheduler {
 
   /** Delays all inputs and timers by `extraMs`. */
   slow(extraMs: number, mattered: OnFaultEffect): Heal {
-    return lasting(this.#slowdowns, { extraMs, mattered }, () => {});
+    return addActiveFault(this.#slowdowns, { extraMs, mattered }, () => {});
   }
 
   /** Calls `run` as soon as the active pauses and slowdowns allow. */

@@ -3,7 +3,7 @@ import type { Clock } from '../../actors/time/clock.js';
 import type { VirtualClock } from './virtualClock.js';
 
 /** Returns a clock that no fault affects. Clients use it. */
-export function rightClock(clock: VirtualClock): Clock {
+export function exactClock(clock: VirtualClock): Clock {
   return {
     monotonicMs: () => clock.nowMs,
     wallMs: () => clock.nowMs,

@@ -31,7 +31,7 @@ export type AnomalyName =
   | 'order against time';
 
 /** The kind of dependency by which one transaction precedes another. */
-export type Why =
+export type DependencyKind =
   /** Write dependency (ww): the other transaction appended after this one. */
   | 'written over'
   /** Read dependency (wr): the other transaction read this one's append. */
@@ -44,7 +44,7 @@ export type Why =
 /** One edge of a cycle: a transaction's history index, and its dependency to the next one. */
 export interface WitnessStep {
   readonly transaction: number;
-  readonly why: Why;
+  readonly why: DependencyKind;
   readonly key?: string;
 }
 

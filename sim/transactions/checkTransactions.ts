@@ -6,7 +6,7 @@
  * The lists reveal the order of the appends, so the checker builds a dependency graph and does not
  * have to search over possible orders.
  */
-import type { AnomalyName, TransactionVerdict, Why, WitnessStep } from './anomaly.js';
+import type { AnomalyName, DependencyKind, TransactionVerdict, WitnessStep } from './anomaly.js';
 import { type CycleStep, findComponents, shortestCycle } from './cycles.js';
 import { edgeKind, type Graph, graphOf, isAuxiliaryEdge } from './graph.js';
 import type { Transaction } from './transaction.js';
@@ -76,12 +76,12 @@ function witnessOf(graph: Graph, cycle: readonly CycleStep[]): readonly WitnessS
   });
 }
 
-function dependencyOf(kind: number): Why {
+function dependencyOf(kind: number): DependencyKind {
   const entry = Object.entries(edgeKind).find(([, bit]) => !isAuxiliaryEdge(kind) && kind === bit);
-  return entry![0] as Why;
+  return entry![0] as DependencyKind;
 }
 
-const reasons: Readonly<Record<Why, (other: string, key: string) => string>> = {
+const reasons: Readonly<Record<DependencyKind, (other: string, key: string) => string>> = {
   'written over': (other, key) => `${other} appended to ${key} after it`,
   read: (other, key) => `${other} saw what it appended to ${key}`,
   'not seen': (other, key) => `${other} appended to ${key} what it did not see`,

@@ -7,12 +7,12 @@
  * observed version to the writers whose appends were never observed.
  */
 import { isDone } from '../linearizability/operation.js';
-import type { Why } from './anomaly.js';
+import type { DependencyKind } from './anomaly.js';
 import type { Transaction } from './transaction.js';
 import type { KeyVersions } from './versions.js';
 
 /** Edge kinds as bits, so that a search can select several. */
-export const edgeKind: Readonly<Record<Why, number>> = {
+export const edgeKind: Readonly<Record<DependencyKind, number>> = {
   'written over': 1,
   read: 2,
   'not seen': 4,

@@ -2,7 +2,7 @@
 import type { Done } from '../../actors/store/disk.js';
 
 /** Runs a callback-style operation. Resolves with its result, or rejects with its error. */
-export function ask<T = void>(operation: (done: Done<T>) => void): Promise<T> {
+export function resultOf<T = void>(operation: (done: Done<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     operation((error, result) => (error === undefined ? resolve(result) : reject(error)));
   });

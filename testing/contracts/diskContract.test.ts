@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Disk, GrowingFile, ReadableFile, Release } from '../../actors/store/disk.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
-import { ask } from './ask.js';
+import { resultOf } from './ask.js';
 import { diskContract } from './diskContract.js';
 import type { DiskUnderTest } from './diskUnderTest.js';
 import { type ContractFault, failureOf, faulty } from './faultInjection.fixture.js';
@@ -12,10 +12,10 @@ async function diskWith(fault: ContractFault<Disk>[2]): Promise<DiskUnderTest> {
   const disk = faulty<Disk>(original, fault(original));
   const reopen = async (): Promise<Disk> => {
     original.crash(() => false);
-    await ask<Release>((done) => disk.prepare(done));
+    await resultOf<Release>((done) => disk.prepare(done));
     return disk;
   };
-  return { disk, release: await ask<Release>((done) => disk.prepare(done)), reopen };
+  return { disk, release: await resultOf<Release>((done) => disk.prepare(done)), reopen };
 }
 
 const faults: readonly ContractFault<Disk>[] = [

@@ -6,7 +6,7 @@ import type {
   ReadableFile,
   Release,
 } from '../../actors/store/disk.js';
-import { ask, check, codeOf, decodeUtf8, encodeUtf8, errorOf } from './ask.js';
+import { check, codeOf, decodeUtf8, encodeUtf8, errorOf, resultOf } from './ask.js';
 import { type DiskUnderTest, fileContent, fileNames } from './diskUnderTest.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 
@@ -14,13 +14,13 @@ const wholeFileTests: ContractTests<DiskUnderTest> = {
   async 'lists its files sorted by name'({ disk }) {
     check((await fileNames(disk)).length === 0, 'a new disk has no files');
     for (const name of ['c', 'a', 'b'])
-      await ask((done) => disk.replace(name, encodeUtf8(name), done));
+      await resultOf((done) => disk.replace(name, encodeUtf8(name), done));
     check(String(await fileNames(disk)) === 'a,b,c', 'sorted');
   },
 
   async 'replaces the whole content of a file'({ disk, reopen }) {
-    await ask((done) => disk.replace('identity', encodeUtf8('a long first text'), done));
-    await ask((done) => disk.replace('identity', encodeUtf8('second'), done));
+    await resultOf((done) => disk.replace('identity', encodeUtf8('a long first text'), done));
+    await resultOf((done) => disk.replace('identity', encodeUtf8('second'), done));
     const reopened = await reopen();
     check(
       decodeUtf8(await fileContent(reopened, 'identity')) === 'second',
@@ -30,7 +30,7 @@ const wholeFileTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'replaces a file with empty content'({ disk, reopen }) {
-    await ask((done) => disk.replace('empty', new Uint8Array(0), done));
+    await resultOf((done) => disk.replace('empty', new Uint8Array(0), done));
     check(
       (await fileContent(await reopen(), 'empty')).length === 0,
       'the file exists and is empty',
@@ -38,8 +38,8 @@ const wholeFileTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'removes a file durably'({ disk, reopen }) {
-    await ask<DiskFile>((done) => disk.create('log', 10, done));
-    await ask((done) => disk.remove('log', done));
+    await resultOf<DiskFile>((done) => disk.create('log', 10, done));
+    await resultOf((done) => disk.remove('log', done));
     check((await fileNames(disk)).length === 0, 'the file is gone immediately');
     const reopened = await reopen();
     check((await fileNames(reopened)).length === 0, 'the file is gone after a crash');
@@ -59,15 +59,15 @@ const folderLockTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'can be acquired again after release, with the files intact'({ disk, release }) {
-    await ask((done) => disk.replace('identity', encodeUtf8('kept'), done));
+    await resultOf((done) => disk.replace('identity', encodeUtf8('kept'), done));
     await new Promise<void>((resolve) => release(resolve));
-    await ask<Release>((done) => disk.prepare(done));
+    await resultOf<Release>((done) => disk.prepare(done));
     check(decodeUtf8(await fileContent(disk, 'identity')) === 'kept', 'the file is intact');
   },
 
   async 'stays with its new owner if a former owner releases it again'({ disk, release }) {
     await new Promise<void>((resolve) => release(resolve));
-    await ask<Release>((done) => disk.prepare(done));
+    await resultOf<Release>((done) => disk.prepare(done));
     await new Promise<void>((resolve) => release(resolve));
     const error = await errorOf<Release>((done) => disk.prepare(done));
     check(error !== undefined, 'the second owner still holds the lock');
@@ -90,7 +90,7 @@ const errorCodeTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'fails with EEXIST when creating an existing file'({ disk }) {
-    await ask((done) => disk.replace('log', encodeUtf8('dear'), done));
+    await resultOf((done) => disk.replace('log', encodeUtf8('dear'), done));
     const code = codeOf(await errorOf((done) => disk.create('log', 100, done)));
     check(code === 'EEXIST', `EEXIST, not ${code}`);
     check(decodeUtf8(await fileContent(disk, 'log')) === 'dear', 'the file is intact');
@@ -99,7 +99,7 @@ const errorCodeTests: ContractTests<DiskUnderTest> = {
 
 const randomAccessTests: ContractTests<DiskUnderTest> = {
   async 'creates a file filled with zeros'({ disk, reopen }) {
-    const file = await ask<DiskFile>((done) => disk.create('log', 1_000, done));
+    const file = await resultOf<DiskFile>((done) => disk.create('log', 1_000, done));
     check(file.name === 'log', 'the file has the given name');
     const bytes = await fileContent(await reopen(), 'log');
     check(
@@ -109,9 +109,9 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'keeps synced data across a crash'({ disk, reopen }) {
-    const file = await ask<DiskFile>((done) => disk.create('log', 2_000, done));
-    await ask((done) => file.write(500, encodeUtf8('synced'), done));
-    await ask((done) => file.sync(done));
+    const file = await resultOf<DiskFile>((done) => disk.create('log', 2_000, done));
+    await resultOf((done) => file.write(500, encodeUtf8('synced'), done));
+    await resultOf((done) => file.sync(done));
     const bytes = await fileContent(await reopen(), 'log');
     check(bytes.length === 2_000, 'the length is unchanged');
     check(decodeUtf8(bytes.subarray(500, 506)) === 'synced', 'the bytes are at the given offset');
@@ -119,8 +119,8 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'makes a write visible as soon as it completes'({ disk }) {
-    const file = await ask<DiskFile>((done) => disk.create('log', 100, done));
-    await ask((done) => file.write(10, encodeUtf8('seen'), done));
+    const file = await resultOf<DiskFile>((done) => disk.create('log', 100, done));
+    await resultOf((done) => file.write(10, encodeUtf8('seen'), done));
     check(
       decodeUtf8((await fileContent(disk, 'log')).subarray(10, 14)) === 'seen',
       'the write can be read',
@@ -128,10 +128,10 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'overwrites a range without changing the bytes around it'({ disk, reopen }) {
-    const file = await ask<DiskFile>((done) => disk.create('log', 10, done));
+    const file = await resultOf<DiskFile>((done) => disk.create('log', 10, done));
     for (const text of ['0123456789', 'abc']) {
-      await ask((done) => file.write(0, encodeUtf8(text), done));
-      await ask((done) => file.sync(done));
+      await resultOf((done) => file.write(0, encodeUtf8(text), done));
+      await resultOf((done) => file.sync(done));
     }
     check(
       decodeUtf8(await fileContent(await reopen(), 'log')) === 'abc3456789',
@@ -140,9 +140,9 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'extends a file on a write past its end'({ disk, reopen }) {
-    const file = await ask<DiskFile>((done) => disk.create('log', 10, done));
-    await ask((done) => file.write(8, encodeUtf8('grown'), done));
-    await ask((done) => file.sync(done));
+    const file = await resultOf<DiskFile>((done) => disk.create('log', 10, done));
+    await resultOf((done) => file.write(8, encodeUtf8('grown'), done));
+    await resultOf((done) => file.sync(done));
     const bytes = await fileContent(await reopen(), 'log');
     check(
       bytes.length === 13 && decodeUtf8(bytes.subarray(8)) === 'grown',
@@ -152,9 +152,9 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
 
   async 'writes a megabyte'({ disk, reopen }) {
     const large = new Uint8Array(1024 * 1024).map((_, i) => i % 251);
-    const file = await ask<DiskFile>((done) => disk.create('log', 4_096, done));
-    await ask((done) => file.write(100, large, done));
-    await ask((done) => file.sync(done));
+    const file = await resultOf<DiskFile>((done) => disk.create('log', 4_096, done));
+    await resultOf((done) => file.write(100, large, done));
+    await resultOf((done) => file.sync(done));
     const bytes = await fileContent(await reopen(), 'log');
     check(bytes.length === 100 + large.length, 'the file has the full length');
     check(
@@ -164,11 +164,11 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'opens an existing file for writing'({ disk, reopen }) {
-    await ask<DiskFile>((done) => disk.create('log', 100, done));
-    const file = await ask<DiskFile>((done) => disk.open('log', done));
-    await ask((done) => file.write(0, encodeUtf8('again'), done));
-    await ask((done) => file.sync(done));
-    await ask((done) => file.close(done));
+    await resultOf<DiskFile>((done) => disk.create('log', 100, done));
+    const file = await resultOf<DiskFile>((done) => disk.open('log', done));
+    await resultOf((done) => file.write(0, encodeUtf8('again'), done));
+    await resultOf((done) => file.sync(done));
+    await resultOf((done) => file.close(done));
     check(
       decodeUtf8((await fileContent(await reopen(), 'log')).subarray(0, 5)) === 'again',
       'it is saved',
@@ -180,7 +180,7 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
 const growingFileTests: ContractTests<DiskUnderTest> = {
   async 'appear under their final name on commit'({ disk, reopen }) {
     const file = await growFile(disk, 'part', 'one ', '', 'two');
-    await ask((done) => file.commit('whole', done));
+    await resultOf((done) => file.commit('whole', done));
     check(String(await fileNames(disk)) === 'whole', 'only the final name exists');
     const reopened = await reopen();
     check(
@@ -191,14 +191,14 @@ const growingFileTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'replace an existing file on commit'({ disk, reopen }) {
-    await ask((done) => disk.replace('whole', encodeUtf8('a longer text than that'), done));
+    await resultOf((done) => disk.replace('whole', encodeUtf8('a longer text than that'), done));
     const file = await growFile(disk, 'part', 'new');
-    await ask((done) => file.commit('whole', done));
+    await resultOf((done) => file.commit('whole', done));
     check(decodeUtf8(await fileContent(await reopen(), 'whole')) === 'new', 'replaced');
   },
 
   async 'do not replace a file before they are committed'({ disk, reopen }) {
-    await ask((done) => disk.replace('whole', encodeUtf8('old'), done));
+    await resultOf((done) => disk.replace('whole', encodeUtf8('old'), done));
     await growFile(disk, 'part', 'new');
     check(decodeUtf8(await fileContent(await reopen(), 'whole')) === 'old', 'the old file remains');
   },
@@ -212,11 +212,11 @@ const growingFileTests: ContractTests<DiskUnderTest> = {
 
   async 'may be empty or large'({ disk, reopen }) {
     const empty = await growFile(disk, 'a.part');
-    await ask((done) => empty.commit('a', done));
+    await resultOf((done) => empty.commit('a', done));
     const chunk = new Uint8Array(700_000).map((_, i) => i % 251);
-    const file = await ask<GrowingFile>((done) => disk.grow('b.part', done));
-    for (let i = 0; i < 4; i++) await ask((done) => file.write(chunk, done));
-    await ask((done) => file.commit('b', done));
+    const file = await resultOf<GrowingFile>((done) => disk.grow('b.part', done));
+    for (let i = 0; i < 4; i++) await resultOf((done) => file.write(chunk, done));
+    await resultOf((done) => file.commit('b', done));
     const reopened = await reopen();
     check((await fileContent(reopened, 'a')).length === 0, 'the empty file is empty');
     const bytes = await fileContent(reopened, 'b');
@@ -228,7 +228,7 @@ const growingFileTests: ContractTests<DiskUnderTest> = {
   },
 
   async 'fail with EEXIST if their temporary name exists'({ disk }) {
-    await ask((done) => disk.replace('dear', encodeUtf8('dear'), done));
+    await resultOf((done) => disk.replace('dear', encodeUtf8('dear'), done));
     const code = codeOf(await errorOf<GrowingFile>((done) => disk.grow('dear', done)));
     check(code === 'EEXIST', `EEXIST, not ${code}`);
   },
@@ -236,8 +236,8 @@ const growingFileTests: ContractTests<DiskUnderTest> = {
 
 const partialReadTests: ContractTests<DiskUnderTest> = {
   async 'return the requested range, truncated at the end of the file'({ disk }) {
-    await ask((done) => disk.replace('text', encodeUtf8('0123456789'), done));
-    const file = await ask<ReadableFile>((done) => disk.openToRead('text', done));
+    await resultOf((done) => disk.replace('text', encodeUtf8('0123456789'), done));
+    const file = await resultOf<ReadableFile>((done) => disk.openToRead('text', done));
     check(file.length === 10, 'the file reports its length');
     const parts = [
       await readPart(file, 0, 4),
@@ -254,11 +254,11 @@ const partialReadTests: ContractTests<DiskUnderTest> = {
 
   async 'keep working after the file is removed or replaced'({ disk }) {
     for (const name of ['removed', 'replaced'])
-      await ask((done) => disk.replace(name, encodeUtf8('before'), done));
-    const removed = await ask<ReadableFile>((done) => disk.openToRead('removed', done));
-    const replaced = await ask<ReadableFile>((done) => disk.openToRead('replaced', done));
-    await ask((done) => disk.remove('removed', done));
-    await ask((done) => disk.replace('replaced', encodeUtf8('after!'), done));
+      await resultOf((done) => disk.replace(name, encodeUtf8('before'), done));
+    const removed = await resultOf<ReadableFile>((done) => disk.openToRead('removed', done));
+    const replaced = await resultOf<ReadableFile>((done) => disk.openToRead('replaced', done));
+    await resultOf((done) => disk.remove('removed', done));
+    await resultOf((done) => disk.replace('replaced', encodeUtf8('after!'), done));
     check((await readPart(removed, 0, 6)) === 'before', 'the removed file is readable');
     check((await readPart(replaced, 0, 6)) === 'before', 'the replaced file is readable');
     for (const file of [removed, replaced])
@@ -272,13 +272,13 @@ const partialReadTests: ContractTests<DiskUnderTest> = {
 };
 
 async function growFile(disk: Disk, name: string, ...texts: string[]): Promise<GrowingFile> {
-  const file = await ask<GrowingFile>((done) => disk.grow(name, done));
-  for (const text of texts) await ask((done) => file.write(encodeUtf8(text), done));
+  const file = await resultOf<GrowingFile>((done) => disk.grow(name, done));
+  for (const text of texts) await resultOf((done) => file.write(encodeUtf8(text), done));
   return file;
 }
 
 async function readPart(file: ReadableFile, offset: number, length: number): Promise<string> {
-  return decodeUtf8(await ask<Uint8Array>((done) => file.read(offset, length, done)));
+  return decodeUtf8(await resultOf<Uint8Array>((done) => file.read(offset, length, done)));
 }
 
 /**

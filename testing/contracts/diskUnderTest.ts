@@ -1,6 +1,6 @@
 /** The subject of the disk contract, and helpers that read its files. */
 import type { Disk, Release } from '../../actors/store/disk.js';
-import { ask } from './ask.js';
+import { resultOf } from './ask.js';
 
 /** A prepared, empty disk, and a way to reopen it after a crash. */
 export interface DiskUnderTest {
@@ -19,9 +19,9 @@ export interface DiskUnderTest {
 }
 
 export function fileContent(disk: Disk, name: string): Promise<Uint8Array> {
-  return ask((done) => disk.read(name, done));
+  return resultOf((done) => disk.read(name, done));
 }
 
 export function fileNames(disk: Disk): Promise<readonly string[]> {
-  return ask((done) => disk.list(done));
+  return resultOf((done) => disk.list(done));
 }

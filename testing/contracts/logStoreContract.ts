@@ -6,7 +6,7 @@ import type {
   SnapshotWriter,
 } from '../../actors/store/logStore.js';
 import { entryKinds } from '../../machines/entry.js';
-import { ask, check, codeOf, errorOf } from './ask.js';
+import { check, codeOf, errorOf, resultOf } from './ask.js';
 import { compactionTests, logAfterSnapshotTests, snapshotTests } from './logStoreSnapshots.js';
 import {
   appendDurably,
@@ -16,10 +16,10 @@ import {
   closeStore,
   emptyState,
   entriesWrite,
-  entry,
   identity,
   openAndBootstrap,
   openStore,
+  textEntry,
   voteWrite,
 } from './logStoreSteps.js';
 import type { LogStoreUnderTest } from './logStoreUnderTest.js';
@@ -38,7 +38,7 @@ const bootstrapTests: ContractTests<LogStoreUnderTest> = {
   },
 
   async 'keeps the identity, term and initial entries'({ store, reopen }) {
-    const entries = [entry(1, 1, 'first', 'configuration')];
+    const entries = [textEntry(1, 1, 'first', 'configuration')];
     await openStore(store);
     await bootstrapStore(store, identity, 1, entries);
     checkRecovered(await openStore(await reopen()), {
@@ -52,9 +52,9 @@ const bootstrapTests: ContractTests<LogStoreUnderTest> = {
   async 'may be bootstrapped without entries, and written to later'({ store, reopen }) {
     await openStore(store);
     await bootstrapStore(store, identity, 0, []);
-    await appendDurably(store, [entriesWrite(1, [entry(1, 1, 'a')])]);
+    await appendDurably(store, [entriesWrite(1, [textEntry(1, 1, 'a')])]);
     const recovered = await openStore(await reopen());
-    checkRecovered(recovered, { ...emptyState, identity, entries: [entry(1, 1, 'a')] });
+    checkRecovered(recovered, { ...emptyState, identity, entries: [textEntry(1, 1, 'a')] });
   },
 
   async 'rejects a second bootstrap'({ store, reopen }) {
@@ -70,7 +70,7 @@ const bootstrapTests: ContractTests<LogStoreUnderTest> = {
 const writeTests: ContractTests<LogStoreUnderTest> = {
   async 'keeps every field of an entry'({ store, reopen }) {
     const all = entryKinds.map((kind, i) => ({
-      ...entry(i + 1, i + 1, `of kind ${kind}`, kind),
+      ...textEntry(i + 1, i + 1, `of kind ${kind}`, kind),
       stampMs: 1_700_000_000_000 + i,
       sessionId: i,
       sequence: 2 ** 40 + i,
@@ -83,9 +83,9 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
 
   async 'keeps payloads unchanged, including empty ones'({ store, reopen }) {
     const all = [
-      { ...entry(1, 1, ''), bytes: new Uint8Array(0) },
-      { ...entry(2, 1, ''), bytes: new Uint8Array(3_000) },
-      { ...entry(3, 1, ''), bytes: new Uint8Array(256).map((_, i) => i) },
+      { ...textEntry(1, 1, ''), bytes: new Uint8Array(0) },
+      { ...textEntry(2, 1, ''), bytes: new Uint8Array(3_000) },
+      { ...textEntry(3, 1, ''), bytes: new Uint8Array(256).map((_, i) => i) },
     ];
     await openAndBootstrap(store);
     await appendDurably(store, [entriesWrite(1, all)]);
@@ -111,15 +111,15 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
 
   async 'does not change term or vote on a write of entries'({ store, reopen }) {
     await openAndBootstrap(store);
-    await appendDurably(store, [voteWrite(1, 2, 's3'), entriesWrite(2, [entry(1, 2, 'a')])]);
+    await appendDurably(store, [voteWrite(1, 2, 's3'), entriesWrite(2, [textEntry(1, 2, 'a')])]);
     const { currentTerm, votedFor } = await openStore(await reopen());
     check(currentTerm === 2 && votedFor === 's3', 'term and vote are unchanged');
   },
 
   async 'truncates the log at the first index of a write'({ store, reopen }) {
     await openAndBootstrap(store);
-    const old = [1, 2, 3, 4].map((index) => entry(index, 1, `old ${index}`));
-    const other = [entry(2, 2, 'new')];
+    const old = [1, 2, 3, 4].map((index) => textEntry(index, 1, `old ${index}`));
+    const other = [textEntry(2, 2, 'new')];
     await appendDurably(store, [entriesWrite(1, old), entriesWrite(2, other)]);
     checkRecovered(await openStore(await reopen()), {
       ...emptyState,
@@ -130,14 +130,14 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
 
   async 'continues the log after each reopening'({ store, reopen }) {
     await openAndBootstrap(store);
-    await appendDurably(store, [entriesWrite(1, [entry(1, 1, 'a')])]);
+    await appendDurably(store, [entriesWrite(1, [textEntry(1, 1, 'a')])]);
     const second = await reopen();
     await openStore(second);
-    await appendDurably(second, [entriesWrite(1, [entry(2, 1, 'b')])]);
+    await appendDurably(second, [entriesWrite(1, [textEntry(2, 1, 'b')])]);
     const third = await reopen();
     await openStore(third);
     await appendDurably(third, [voteWrite(1, 5, 's1')]);
-    const expected = [entry(1, 1, 'a'), entry(2, 1, 'b')];
+    const expected = [textEntry(1, 1, 'a'), textEntry(2, 1, 'b')];
     const votes = { currentTerm: 5, votedFor: 's1' };
     checkRecovered(await openStore(await reopen()), {
       ...emptyState,
@@ -165,7 +165,7 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
     const acknowledged: number[] = [];
     await appendDurably(
       store,
-      Array.from({ length: 100 }, (_, i) => entriesWrite(i + 1, [entry(i + 1, 1, `${i}`)])),
+      Array.from({ length: 100 }, (_, i) => entriesWrite(i + 1, [textEntry(i + 1, 1, `${i}`)])),
       acknowledged,
     );
     check(acknowledged.at(-1) === 100, 'the last write is acknowledged');
@@ -178,13 +178,13 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
   async 'keeps the order of the writes that share a sync'({ store, reopen }) {
     await openAndBootstrap(store);
     await appendDurably(store, [
-      entriesWrite(1, [entry(1, 1, 'a'), entry(2, 1, 'b')]),
+      entriesWrite(1, [textEntry(1, 1, 'a'), textEntry(2, 1, 'b')]),
       voteWrite(2, 2, 's2'),
-      entriesWrite(3, [entry(2, 2, 'c')]),
+      entriesWrite(3, [textEntry(2, 2, 'c')]),
       voteWrite(4, 3, undefined),
-      entriesWrite(5, [entry(3, 3, 'd')]),
+      entriesWrite(5, [textEntry(3, 3, 'd')]),
     ]);
-    const expected = [entry(1, 1, 'a'), entry(2, 2, 'c'), entry(3, 3, 'd')];
+    const expected = [textEntry(1, 1, 'a'), textEntry(2, 2, 'c'), textEntry(3, 3, 'd')];
     checkRecovered(await openStore(await reopen()), {
       ...emptyState,
       identity,
@@ -195,7 +195,7 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
 
   async 'acknowledges no write before it is durable'({ store, reopen }) {
     await openAndBootstrap(store);
-    const first = entriesWrite(1, [entry(1, 1, 'a')]);
+    const first = entriesWrite(1, [textEntry(1, 1, 'a')]);
     const reopened = new Promise<LogStore>((resolve, reject) => {
       store.listen({
         persisted: () => void reopen().then(resolve, reject),
@@ -239,7 +239,7 @@ const closingTests: ContractTests<LogStoreUnderTest> = {
       failed: (error) => failures.push(error),
       room: () => {},
     });
-    for (let i = 1; i <= 20; i++) store.append(entriesWrite(i, [entry(i, 1, `${i}`)]));
+    for (let i = 1; i <= 20; i++) store.append(entriesWrite(i, [textEntry(i, 1, `${i}`)]));
     // Checked inside the callback: an acknowledgement after it would be too late.
     const last = await new Promise((resolve) => store.close(() => resolve(acknowledged.at(-1))));
     check(failures.length === 0, `no write fails, but got ${String(failures)}`);
@@ -261,7 +261,7 @@ const closingTests: ContractTests<LogStoreUnderTest> = {
     check(codeOf(error) === 'RAFT_STORE_LOCKED', `rejected with ${String(error)}`);
     check(!error!.message.includes('\n'), 'the message is one line');
     await closeStore(second);
-    await appendDurably(store, [entriesWrite(1, [entry(1, 1, 'a')])]);
+    await appendDurably(store, [entriesWrite(1, [textEntry(1, 1, 'a')])]);
     await closeStore(store);
     const third = another();
     check((await openStore(third)).entries.length === 1, 'the first store was not affected');
@@ -271,10 +271,10 @@ const closingTests: ContractTests<LogStoreUnderTest> = {
   async 'closes open snapshot readers and writers'({ store, reopen }) {
     await openAndBootstrap(store);
     const base = { index: 3, term: 1, stampMs: 0 };
-    const writer = await ask<SnapshotWriter>((done) => store.createSnapshot(base, done));
-    await ask((done) => writer.commit(done));
-    await ask<SnapshotWriter>((done) => store.createSnapshot(base, done));
-    await ask<SnapshotReader>((done) => store.openSnapshot(base, done));
+    const writer = await resultOf<SnapshotWriter>((done) => store.createSnapshot(base, done));
+    await resultOf((done) => writer.commit(done));
+    await resultOf<SnapshotWriter>((done) => store.createSnapshot(base, done));
+    await resultOf<SnapshotReader>((done) => store.openSnapshot(base, done));
     await closeStore(store);
     check((await openStore(await reopen())).snapshot?.index === 3, 'the snapshot is kept');
   },

@@ -7,17 +7,17 @@ import type {
   Write,
 } from '../../actors/store/logStore.js';
 import type { LogBase } from '../../machines/log.js';
-import { ask, check, decodeUtf8, encodeUtf8, errorOf } from './ask.js';
+import { check, decodeUtf8, encodeUtf8, errorOf, resultOf } from './ask.js';
 import {
   appendDurably,
   checkRecovered,
   closeStore,
   emptyState,
   entriesWrite,
-  entry,
   identity,
   openAndBootstrap,
   openStore,
+  textEntry,
   voteWrite,
 } from './logStoreSteps.js';
 import type { LogStoreUnderTest } from './logStoreUnderTest.js';
@@ -52,7 +52,7 @@ export const snapshotTests: ContractTests<LogStoreUnderTest> = {
     await appendDurably(store, entryWrites(1, 5));
     await writeSnapshot(store, baseAt(2), 'whole');
     const writer = await beginSnapshot(store, baseAt(4));
-    await ask((done) => writer.write(encodeUtf8('part'), done));
+    await resultOf((done) => writer.write(encodeUtf8('part'), done));
     check(
       (await errorOf((done) => store.openSnapshot(baseAt(4), done))) !== undefined,
       'not visible',
@@ -65,7 +65,7 @@ export const snapshotTests: ContractTests<LogStoreUnderTest> = {
   async 'leave nothing behind when they are abandoned'({ store, reopen }) {
     await openAndBootstrap(store);
     const writer = await beginSnapshot(store, baseAt(4));
-    await ask((done) => writer.write(encodeUtf8('part'), done));
+    await resultOf((done) => writer.write(encodeUtf8('part'), done));
     writer.abandon();
     writer.abandon();
     const error = await errorOf((done) => writer.commit(done));
@@ -77,8 +77,8 @@ export const snapshotTests: ContractTests<LogStoreUnderTest> = {
   async 'are kept if they are abandoned after the commit'({ store }) {
     await openAndBootstrap(store);
     const writer = await beginSnapshot(store, baseAt(4));
-    await ask((done) => writer.write(encodeUtf8('whole'), done));
-    await ask((done) => writer.commit(done));
+    await resultOf((done) => writer.write(encodeUtf8('whole'), done));
+    await resultOf((done) => writer.commit(done));
     writer.abandon();
     check((await readSnapshot(store, baseAt(4))) === 'whole', 'the snapshot is kept');
   },
@@ -88,8 +88,8 @@ export const snapshotTests: ContractTests<LogStoreUnderTest> = {
     const bases = [baseAt(5), baseAt(7), baseAt(5)];
     const writers = await Promise.all(bases.map((base) => beginSnapshot(store, base)));
     for (const text of ['a', 'b'])
-      for (const writer of writers) await ask((done) => writer.write(encodeUtf8(text), done));
-    for (const position of [0, 2, 1]) await ask((done) => writers[position]!.commit(done));
+      for (const writer of writers) await resultOf((done) => writer.write(encodeUtf8(text), done));
+    for (const position of [0, 2, 1]) await resultOf((done) => writers[position]!.commit(done));
     const reopened = await reopen();
     check((await openStore(reopened)).snapshot?.index === 7, 'the newest wins');
     check((await readSnapshot(reopened, baseAt(7))) === 'ab', 'the newest is complete');
@@ -99,7 +99,7 @@ export const snapshotTests: ContractTests<LogStoreUnderTest> = {
     await openAndBootstrap(store);
     const late = await beginSnapshot(store, baseAt(5));
     await writeSnapshot(store, baseAt(7), 'newer');
-    await ask((done) => late.commit(done));
+    await resultOf((done) => late.commit(done));
     const reopened = await reopen();
     check((await openStore(reopened)).snapshot?.index === 7, 'the newest wins');
   },
@@ -149,7 +149,7 @@ export const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
     await openAndBootstrap(store);
     await appendDurably(store, entryWrites(1, 5));
     await writeSnapshot(store, baseAt(3, 2), 'another 3');
-    const newEntries = [entry(4, 2, 'four'), entry(5, 2, 'five')];
+    const newEntries = [textEntry(4, 2, 'four'), textEntry(5, 2, 'five')];
     await appendDurably(store, [{ ...entriesWrite(6, newEntries), base: baseAt(3, 2) }]);
     const recovered = await openStore(await reopen());
     checkRecovered(recovered, {
@@ -279,23 +279,23 @@ function baseAt(index: number, term = 1): LogBase {
 }
 
 function beginSnapshot(store: LogStore, base: LogBase): Promise<SnapshotWriter> {
-  return ask((done) => store.createSnapshot(base, done));
+  return resultOf((done) => store.createSnapshot(base, done));
 }
 
 /** Writes a snapshot with one chunk for each text, and commits it. */
 async function writeSnapshot(store: LogStore, base: LogBase, ...texts: string[]): Promise<void> {
   const writer = await beginSnapshot(store, base);
-  for (const text of texts) await ask((done) => writer.write(encodeUtf8(text), done));
-  await ask((done) => writer.commit(done));
+  for (const text of texts) await resultOf((done) => writer.write(encodeUtf8(text), done));
+  await resultOf((done) => writer.commit(done));
 }
 
 function openSnapshot(store: LogStore, base: LogBase): Promise<SnapshotReader> {
-  return ask((done) => store.openSnapshot(base, done));
+  return resultOf((done) => store.openSnapshot(base, done));
 }
 
 /** Reads a range of a snapshot as text. */
 async function readPart(reader: SnapshotReader, offset: number, length: number): Promise<string> {
-  return decodeUtf8(await ask<Uint8Array>((done) => reader.read(offset, length, done)));
+  return decodeUtf8(await resultOf<Uint8Array>((done) => reader.read(offset, length, done)));
 }
 
 /** Reads a whole snapshot as text. */
@@ -313,7 +313,7 @@ function entryWrites(
   { term = 1, number = from, length = 400 } = {},
 ): Write[] {
   return Array.from({ length: to - from + 1 }, (_, i) =>
-    entriesWrite(number + i, [entry(from + i, term, `${from + i}`.padStart(length, '.'))]),
+    entriesWrite(number + i, [textEntry(from + i, term, `${from + i}`.padStart(length, '.'))]),
   );
 }
 

@@ -2,7 +2,7 @@
 import type { Identity, LogStore, Recovered, Write } from '../../actors/store/logStore.js';
 import { type Entry, type EntryKind, proposal } from '../../machines/entry.js';
 import { type LogBase, logStart } from '../../machines/log.js';
-import { ask, check, encodeUtf8 } from './ask.js';
+import { check, encodeUtf8, resultOf } from './ask.js';
 
 /** The identity of the stores under test. */
 export const identity: Identity = { clusterId: 'cluster', serverId: 's1', storeId: 'store-1' };
@@ -18,7 +18,7 @@ export const emptyState: Omit<Recovered, 'identity'> = {
 };
 
 /** An entry without a session. */
-export function entry(
+export function textEntry(
   index: number,
   term: number,
   text: string,
@@ -43,7 +43,7 @@ export function voteWrite(
 
 /** Opens a store and returns its recovered state. */
 export function openStore(store: LogStore): Promise<Recovered> {
-  return ask((done) => store.open(done));
+  return resultOf((done) => store.open(done));
 }
 
 /** Bootstraps a store. Resolves with the error, or with undefined on success. */

@@ -4,7 +4,7 @@ import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
 import type { ForwardAnswer, ForwardStream, Transport } from '../../actors/transport/transport.js';
 import { type ContractFault, failureOf, faulty } from './faultInjection.fixture.js';
 import { transportContract } from './transportContract.js';
-import { stopped, type TransportPair } from './transportPair.js';
+import { closeTransport, type TransportPair } from './transportPair.js';
 
 /** Two transports on one network, each with the fault. */
 function pairWith(fault: ContractFault<Transport>[2], clock = systemClock()): TransportPair {
@@ -24,7 +24,7 @@ function pairWith(fault: ContractFault<Transport>[2], clock = systemClock()): Tr
       servers: { a: 'a', b: 'b' },
       knownStores: {},
     }),
-    close: async () => void (await Promise.all(original.map(stopped))),
+    close: async () => void (await Promise.all(original.map(closeTransport))),
   };
 }
 

@@ -6,12 +6,12 @@ import { type ContractTests, type Runner, registerTests } from './runner.js';
 import { responseTests, streamClosingTests } from './transportForwarding.js';
 import { joiningTests, reachTests } from './transportMembership.js';
 import {
-  converse,
+  awaitConnection,
+  closeTransport,
   eventually,
   heartbeat,
   openPair,
   sleepOneMs,
-  stopped,
   type TransportPair,
 } from './transportPair.js';
 
@@ -19,7 +19,7 @@ const messageTests: ContractTests<TransportPair> = {
   async 'delivers a message as it was sent'(pair) {
     await openPair(pair);
     const { a, b } = pair;
-    await converse(a, 'a', b, 'b');
+    await awaitConnection(a, 'a', b, 'b');
     const arrived = collectMessages(b);
     const sent: Message = { ...heartbeat('a', 7), entries: [entryOf(41), entryOf(42)] };
     a.send('b', 0, sent);
@@ -38,7 +38,7 @@ const messageTests: ContractTests<TransportPair> = {
 
   async 'preserves message order on a lossless link'(pair) {
     await openPair(pair);
-    await converse(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
     const arrived = collectMessages(pair.b);
     const count = 1_000;
     for (let term = 1; term <= count; term++) pair.a.send('b', 0, heartbeat('a', term));
@@ -78,10 +78,10 @@ const messageTests: ContractTests<TransportPair> = {
     await openPair(pair);
     const { a, b } = pair;
     for (const to of ['nobody', 'a', '__proto__']) a.send(to, 0, heartbeat('a', 1));
-    await converse(a, 'a', b, 'b');
-    await stopped(b);
+    await awaitConnection(a, 'a', b, 'b');
+    await closeTransport(b);
     for (let i = 0; i < 10; i++) a.send('b', 0, heartbeat('a', i + 1));
-    await stopped(a);
+    await closeTransport(a);
     a.send('b', 0, heartbeat('a', 1));
   },
 
@@ -93,7 +93,7 @@ const messageTests: ContractTests<TransportPair> = {
   async 'delivers nothing that is for another group'(pair) {
     await openPair(pair);
     const { a, b } = pair;
-    await converse(a, 'a', b, 'b');
+    await awaitConnection(a, 'a', b, 'b');
     const arrived = collectMessages(b);
     a.send('b', 1, heartbeat('a', 1_000));
     a.send('b', 0, heartbeat('a', 1_001));
@@ -106,18 +106,18 @@ const closingTests: ContractTests<TransportPair> = {
   async 'delivers nothing after close has completed'(pair) {
     await openPair(pair);
     const { a, b } = pair;
-    await converse(b, 'b', a, 'a');
+    await awaitConnection(b, 'b', a, 'a');
     const arrived = collectMessages(a);
     let notices = 0;
     a.notices$.subscribe(() => notices++);
     b.send('a', 0, heartbeat('b', 1));
-    await stopped(a);
+    await closeTransport(a);
     const [messagesBefore, noticesBefore] = [arrived.length, notices];
     for (let i = 0; i < 10; i++) {
       b.send('a', 0, heartbeat('b', 2));
       await sleepOneMs();
     }
-    await stopped(b);
+    await closeTransport(b);
     check(arrived.length === messagesBefore, 'no message arrives');
     check(notices === noticesBefore, 'no notice arrives');
   },
@@ -128,15 +128,15 @@ const closingTests: ContractTests<TransportPair> = {
     pair.a.close(() => callbackCount++);
     pair.a.close(() => callbackCount++);
     await eventually(() => callbackCount >= 2, 'both callbacks are called');
-    await stopped(pair.a);
+    await closeTransport(pair.a);
     check(callbackCount === 2, 'each callback is called once');
   },
 
   async 'may be closed before or during open'(pair) {
-    await stopped(pair.b);
+    await closeTransport(pair.b);
     let opened = 0;
     pair.a.open(pair.options('a'), () => opened++);
-    await stopped(pair.a);
+    await closeTransport(pair.a);
     check(opened === 1, 'open has called back');
   },
 };
@@ -148,8 +148,8 @@ const handshakeTests: ContractTests<TransportPair> = {
     pair.a.notices$.subscribe((notice) => noticesBySide.a.push(notice));
     pair.b.notices$.subscribe((notice) => noticesBySide.b.push(notice));
     await openPair(pair, { a: { knownStores: { b: storeId } } });
-    await converse(pair.a, 'a', pair.b, 'b');
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     await eventually(
       () => noticesBySide.b.some((notice) => notice.type === 'metStore'),
       'b meets a',

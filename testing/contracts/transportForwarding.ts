@@ -10,7 +10,13 @@ import type {
 } from '../../actors/transport/transport.js';
 import { check } from './ask.js';
 import type { ContractTests } from './runner.js';
-import { asked, eventually, openPair, stopped, type TransportPair } from './transportPair.js';
+import {
+  closeTransport,
+  eventually,
+  openPair,
+  sessionlessRequest,
+  type TransportPair,
+} from './transportPair.js';
 
 /** The term of every stream in these tests. */
 const leaderTerm = 3;
@@ -116,7 +122,7 @@ export const streamClosingTests: ContractTests<TransportPair> = {
     await eventually(() => after.length > 0, 'the later request gets a response');
     check(typesOf(before) === 'unknown' && typesOf(after) === 'notDone', 'unknown, then notDone');
     arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
-    await stopped(pair.b);
+    await closeTransport(pair.b);
     check(before.length === 1, 'a late response is dropped');
     check(arrived.length === 1, 'the later request is not delivered');
   },
@@ -133,7 +139,7 @@ export const streamClosingTests: ContractTests<TransportPair> = {
 
   async 'reports notDone for a request to a server that is down'(pair) {
     await openPair(pair);
-    await stopped(pair.b);
+    await closeTransport(pair.b);
     const responses = sendRequest(pair.a.forward('b', leaderTerm), 'command', 1);
     await eventually(() => responses.length > 0, 'the response arrives');
     check(typesOf(responses) === 'notDone', 'the response is notDone');
@@ -161,7 +167,7 @@ async function testWhenGone(closedPart: 'stream' | 'a' | 'b', pair: TransportPai
   await eventually(() => first.length > 0, 'one request gets a response');
   check(notified.length === 0, 'whenGone is not called while the stream is open');
   if (closedPart === 'stream') stream.close();
-  else await stopped(pair[closedPart]);
+  else await closeTransport(pair[closedPart]);
   await eventually(() => notified.length > 0, 'whenGone is called');
   arrived[2]!.answer({ type: 'threw', message: 'too late' });
   arrived[0]!.whenGone(() => notified.push(9));
@@ -174,7 +180,7 @@ async function testSideCloses(side: 'a' | 'b', pair: TransportPair): Promise<voi
   const { stream, arrived } = await openStream(pair);
   const responses = sendRequest(stream, 'command', 1);
   await eventually(() => arrived.length === 1, 'the request arrives');
-  await stopped(pair[side]);
+  await closeTransport(pair[side]);
   await eventually(() => responses.length > 0, 'the response arrives');
   const later = sendRequest(stream, 'command', 2);
   await eventually(() => later.length > 0, 'the later request gets a response');
@@ -202,7 +208,9 @@ function sendRequest(
   byte: number,
 ): ForwardAnswer[] {
   const responses: ForwardAnswer[] = [];
-  stream.request(asked(kind, Uint8Array.of(byte)), (response) => responses.push(response));
+  stream.request(sessionlessRequest(kind, Uint8Array.of(byte)), (response) =>
+    responses.push(response),
+  );
   return responses;
 }
 

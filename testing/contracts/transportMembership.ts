@@ -14,11 +14,11 @@ import type { Message } from '../../machines/messages.js';
 import { check } from './ask.js';
 import type { ContractTests } from './runner.js';
 import {
-  asked,
-  converse,
+  awaitConnection,
   eventually,
   heartbeat,
   openPair,
+  sessionlessRequest,
   type TransportPair,
 } from './transportPair.js';
 
@@ -64,15 +64,15 @@ export const reachTests: ContractTests<TransportPair> = {
     if (pair.a.reach === undefined) return;
     await openPair(pair, { a: { servers: serversOf(pair, ['a']) } });
     pair.a.reach(reachOf(pair, ['a', 'b']));
-    await converse(pair.a, 'a', pair.b, 'b');
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
   },
 
   async 'keeps its connections to the remaining members'(pair) {
     if (pair.a.reach === undefined) return;
     const { a, b } = pair;
     await openPair(pair);
-    await converse(a, 'a', b, 'b');
+    await awaitConnection(a, 'a', b, 'b');
     const arrived: Message[] = [];
     b.messages$.subscribe((message) => arrived.push(message));
     const responses: ForwardAnswer[] = [];
@@ -83,7 +83,7 @@ export const reachTests: ContractTests<TransportPair> = {
     const count = 100;
     for (let term = 1; term <= count; term++) {
       a.send('b', 0, heartbeat('a', term));
-      stream.request(asked('command'), (answer) => responses.push(answer));
+      stream.request(sessionlessRequest('command'), (answer) => responses.push(answer));
       a.reach!(reachOf(pair, ['a', 'b']));
     }
     await eventually(() => responses.length === count, 'all requests get a response');
@@ -99,13 +99,13 @@ export const reachTests: ContractTests<TransportPair> = {
     if (pair.a.reach === undefined) return;
     const { a, b } = pair;
     await openPair(pair);
-    await converse(a, 'a', b, 'b');
-    await converse(b, 'b', a, 'a');
+    await awaitConnection(a, 'a', b, 'b');
+    await awaitConnection(b, 'b', a, 'a');
     const notices = collectNotices(b);
     const responses: ForwardAnswer['type'][] = [];
     let requestCount = 0;
     b.forwarded$.subscribe(() => requestCount++);
-    a.forward('b', 1).request(asked('command'), ({ type }) => responses.push(type));
+    a.forward('b', 1).request(sessionlessRequest('command'), ({ type }) => responses.push(type));
     await eventually(() => requestCount === 1, 'the request arrives');
     let arrived = 0;
     a.messages$.subscribe(() => arrived++);
@@ -122,7 +122,7 @@ export const reachTests: ContractTests<TransportPair> = {
   async 'rejects a known peer whose store differs from the one in the log'(pair) {
     if (pair.a.reach === undefined) return;
     await openPair(pair);
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     const notices = collectNotices(pair.a);
     pair.a.reach(reachOf(pair, ['a', 'b'], { stores: { b: 'the store of the log' } }));
     await eventually(() => {
@@ -147,8 +147,8 @@ export const reachTests: ContractTests<TransportPair> = {
     await openPair(pair);
     pair.a.reach(reachOf(pair, ['a'], { index: 7 }));
     pair.b.reach(reachOf(pair, ['a', 'b'], { index: 8 }));
-    await converse(pair.b, 'b', pair.a, 'a');
-    await converse(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
   },
 };
 
@@ -184,7 +184,7 @@ export const joiningTests: ContractTests<TransportPair> = {
     const joiningOptions = { servers: serversOf(pair, ['b']), isNewcomer: true };
     await openPair(pair, { a: { servers: serversOf(pair, ['a']) }, b: joiningOptions });
     pair.a.reach(reachOf(pair, ['a', 'b']));
-    await converse(pair.a, 'a', pair.b, 'b');
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
   },
 };

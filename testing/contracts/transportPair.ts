@@ -45,22 +45,22 @@ export async function openPair(
   pair: TransportPair,
   overrides: { a?: Partial<TransportOptions>; b?: Partial<TransportOptions> } = {},
 ): Promise<void> {
-  await opened(pair.a, { ...pair.options('a'), ...overrides.a });
-  await opened(pair.b, { ...pair.options('b'), ...overrides.b });
+  await openTransport(pair.a, { ...pair.options('a'), ...overrides.a });
+  await openTransport(pair.b, { ...pair.options('b'), ...overrides.b });
 }
 
-export function opened(transport: Transport, options: TransportOptions): Promise<void> {
+export function openTransport(transport: Transport, options: TransportOptions): Promise<void> {
   return new Promise((resolve, reject) =>
     transport.open(options, (error) => (error === undefined ? resolve() : reject(error))),
   );
 }
 
-export function stopped(transport: Transport): Promise<void> {
+export function closeTransport(transport: Transport): Promise<void> {
   return new Promise((resolve) => transport.close(resolve));
 }
 
 /** Sends heartbeats until one arrives. Messages may be lost until the connection is established. */
-export async function converse(
+export async function awaitConnection(
   from: Transport,
   fromId: ServerId,
   to: Transport,
@@ -86,6 +86,9 @@ export function heartbeat(from: ServerId, term: number): AppendEntriesRequest {
 }
 
 /** A request without a session. */
-export function asked(kind: ForwardRequest['kind'], bytes = new Uint8Array(0)): ForwardRequest {
+export function sessionlessRequest(
+  kind: ForwardRequest['kind'],
+  bytes = new Uint8Array(0),
+): ForwardRequest {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
 }

@@ -119,7 +119,7 @@ export class WalBatches {
     this.#setLastEntry(batch, base.index, base.term);
   }
 
-  addStoreMet(serverId: ServerId, storeId: string): void {
+  addKnownStore(serverId: ServerId, storeId: string): void {
     writeKnownStoreRecord(
       this.#batchForRecord(smallRecordBytesMax).writer,
       this.#group,

@@ -23,13 +23,13 @@ export interface WalFolder {
   readonly segments: readonly SegmentImage[];
   /** The committed snapshots, and the newest one. */
   readonly snapshots: readonly LogBase[];
-  readonly newest: LogBase | undefined;
+  readonly newestSnapshot: LogBase | undefined;
   /** Names of leftover temporary files of uncommitted snapshots. */
   readonly partialSnapshots: readonly string[];
 }
 
 /** The recovered state of a folder that has not been bootstrapped. */
-export const unfounded: Recovered = {
+export const emptyRecovered: Recovered = {
   identity: undefined,
   currentTerm: 0,
   votedFor: undefined,
@@ -103,7 +103,7 @@ function parseFolder(
       log,
       segments,
       snapshots,
-      newest,
+      newestSnapshot: newest,
       partialSnapshots: names.filter(isSnapshotPart),
     };
   }
@@ -117,7 +117,7 @@ function parseFolder(
 }
 
 /** Returns the state that the store reports to its server for a folder. */
-export function recoveredFrom({ identity, log, newest }: WalFolder): Recovered {
+export function recoveredFrom({ identity, log, newestSnapshot: newest }: WalFolder): Recovered {
   const { replay, reconciled } = log;
   const { base, entries } = reconciled;
   // A snapshot can become durable before its term does. No vote was sent in that term then.

@@ -9,14 +9,15 @@
 import { crc32 } from '../../wire/crc32.js';
 import { type Disk, isOutOfSpace } from '../disk.js';
 import { type Identity, StoreDamaged } from '../logStore.js';
-import { replacement } from '../remedy.js';
+import { replaceServerRemedy } from '../remedy.js';
 import { FormatTooNew } from './walFormat.js';
 
 export const identityName = 'identity';
 
 const formatVersions = { first: 1, membersChanged: 2 } as const;
 
-export const identityRemedy = `Restore the file from a backup of this folder, or ${replacement}`;
+export const identityRemedy =
+  'Restore the file from a backup of this folder, or ' + replaceServerRemedy;
 
 /** Encodes the file. Older releases ignore the `founding` field. */
 export function encodeIdentity(identity: Identity): Uint8Array {

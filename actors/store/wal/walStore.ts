@@ -20,10 +20,10 @@ import type {
 import { type Batch, WalBatches } from './walBatches.js';
 import { bootstrapWal } from './walBootstrap.js';
 import {
+  emptyRecovered,
   readWalFolder,
   recoveredFrom,
   repairFolder,
-  unfounded,
   type WalFolder,
 } from './walFolder.js';
 import { type WalLimits, walLimits } from './walLimits.js';
@@ -76,14 +76,14 @@ class WalStore implements LogStore {
       done(error, recovered);
       this.#advance();
     };
-    const unlockAndFail = (error: Error): void => this.#unlock(() => finish(error, unfounded));
+    const unlockAndFail = (error: Error): void => this.#unlock(() => finish(error, emptyRecovered));
     this.#disk.prepare((lockError, release) => {
-      if (lockError !== undefined) return finish(lockError, unfounded);
+      if (lockError !== undefined) return finish(lockError, emptyRecovered);
       this.#releaseLock = release;
       const onRead: Done<WalFolder | undefined> = (error, folder) => {
         if (error !== undefined) return unlockAndFail(error);
         this.#isEmpty = folder === undefined;
-        if (folder === undefined) return finish(undefined, unfounded);
+        if (folder === undefined) return finish(undefined, emptyRecovered);
         repairFolder(this.#disk, folder, (repairError, current, spare) => {
           if (repairError !== undefined) return unlockAndFail(repairError);
           finish(undefined, this.#resumeFrom(folder, current!, spare));
@@ -144,7 +144,7 @@ class WalStore implements LogStore {
   }
 
   remember(serverId: ServerId, storeId: string): void {
-    this.#enqueue(() => this.#batches.addStoreMet(serverId, storeId));
+    this.#enqueue(() => this.#batches.addKnownStore(serverId, storeId));
   }
 
   committed(index: number): void {

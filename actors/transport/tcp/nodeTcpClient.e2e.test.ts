@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
-  asked,
-  converse,
+  awaitConnection,
+  closeTransport,
   eventually,
-  opened,
   openPair,
-  stopped,
+  openTransport,
+  sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
 import { freePorts } from '../nodeFreePorts.fixture.js';
 import { certificateName } from '../peerIdentity.js';
@@ -19,7 +19,7 @@ import {
   startRawServer,
   type TcpPair,
 } from './nodeTcpPair.fixture.js';
-import { authority } from './nodeTlsCertificates.fixture.js';
+import { createAuthority } from './nodeTlsCertificates.fixture.js';
 
 const fastReconnect = { reconnectMinMs: 1, reconnectMaxMs: 10 };
 
@@ -36,7 +36,9 @@ function clientOf(ports: readonly number[], options: Partial<TcpClientOptions> =
 
 function sendCommand(client: TcpClientPort, byte = 1): ForwardAnswer[] {
   const responses: ForwardAnswer[] = [];
-  client.request(asked('command', Uint8Array.of(byte)), (response) => responses.push(response));
+  client.request(sessionlessRequest('command', Uint8Array.of(byte)), (response) =>
+    responses.push(response),
+  );
   return responses;
 }
 
@@ -105,7 +107,7 @@ describe('a client', () => {
     await eventually(() => arrived.a.length + arrived.b.length === 1, 'it arrives somewhere');
     const [first, second] = arrived.a.length === 1 ? (['a', 'b'] as const) : (['b', 'a'] as const);
     collectRequests(pair[second], echo);
-    await stopped(pair[first]);
+    await closeTransport(pair[first]);
     await eventually(() => responses.length === 1, 'the response arrives');
     expect(responses[0]!.type).toBe('unknown');
     await retryUntil(client);
@@ -152,7 +154,7 @@ describe('a client', () => {
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
     const pair = await pairOf();
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     collectRequests(pair.a, echo);
     const { client, reasons } = clientOf([pair.ports.a], { silenceMs: 50 });
     for (let i = 0; i < 3; i++) {
@@ -164,7 +166,7 @@ describe('a client', () => {
 
   it('fails pending requests when it is closed, and closes its sockets', async () => {
     const pair = await pairOf();
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     const arrived = collectRequests(pair.a);
     const { client } = clientOf([pair.ports.a]);
     const sent = sendCommand(client);
@@ -179,7 +181,7 @@ describe('a client', () => {
 
   it('gets overloaded beyond requestsMax', async () => {
     const pair = await pairOf();
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     collectRequests(pair.a);
     const { client } = clientOf([pair.ports.a], { requestsMax: 2 });
     const responses = [sendCommand(client), sendCommand(client), sendCommand(client)];
@@ -208,7 +210,7 @@ describe('options of a client', () => {
 describe('the client connection limit of a server', () => {
   it('rejects further clients, but not servers', async () => {
     const pair = await pairOf({ client: { connectionsMax: 2 } });
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     collectRequests(pair.a, echo);
     const clients = [1, 2, 3].map(() => clientOf([pair.ports.a]));
     await retryUntil(clients[0]!.client);
@@ -218,8 +220,8 @@ describe('the client connection limit of a server', () => {
     expect(refused).toMatchObject([
       { type: 'notDone', reason: expect.stringMatching(/2 client connections.*the limit/) },
     ]);
-    await opened(pair.b, pair.options('b'));
-    await converse(pair.b, 'b', pair.a, 'a');
+    await openTransport(pair.b, pair.options('b'));
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     await new Promise<void>((resolve) => clients[0]!.client.close(resolve));
     await retryUntil(clients[2]!.client);
   });
@@ -228,7 +230,7 @@ describe('the client connection limit of a server', () => {
 describe('a client in plain text', () => {
   it('needs the token, if there is one', async () => {
     const pair = await pairOf({ clientToken: 'secret' });
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     collectRequests(pair.a, echo);
     await retryUntil(clientOf([pair.ports.a], { token: 'secret' }).client);
     for (const token of [undefined, 'guess']) {
@@ -244,7 +246,7 @@ describe('a client in plain text', () => {
 
   it('gets not done if the server has no request handler', async () => {
     const pair = await pairOf();
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     const responses = sendCommand(clientOf([pair.ports.a]).client);
     await eventually(() => responses.length > 0, 'the response arrives');
     expect(responses).toMatchObject([{ type: 'notDone', reason: 'that server takes no requests' }]);
@@ -252,14 +254,14 @@ describe('a client in plain text', () => {
 });
 
 describe('a client with TLS', () => {
-  const ca = authority('the servers');
+  const ca = createAuthority('the servers');
   const tls = (id: string) => ({
     tls: { ca: ca.cert, ...ca.issue({ uris: [certificateName('contract', id)] }) },
     clientToken: 'secret',
   });
   const openA = async (): Promise<TcpPair> => {
     const pair = await pairOf(tls('a'), tls('b'));
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     collectRequests(pair.a, echo);
     return pair;
   };
@@ -272,7 +274,7 @@ describe('a client with TLS', () => {
     await retryUntil(clientOf([pair.ports.a], options).client);
   });
 
-  const foreignCa = authority('another CA');
+  const foreignCa = createAuthority('another CA');
   it.each([
     ['has neither', { tls: { ca: ca.cert } }, /it refuses us: a client needs a token, or a cert/],
     ['has another token', { tls: { ca: ca.cert }, token: 'x' }, /token is wrong/],

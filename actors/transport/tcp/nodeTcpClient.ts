@@ -16,11 +16,11 @@ import { type Address, invalidAddressMessage, parseAddress } from '../address.js
 import { ClientHandshake } from '../handshake.js';
 import { handshakeMsDefault } from '../handshakeFormat.js';
 import { PeerErrorReporter } from '../peerErrorReporter.js';
-import { answers, type TakeAnswer } from '../pendingAnswers.js';
+import { type ResponseCallback, transportResponses } from '../pendingAnswers.js';
 import { formatAddress, ServerAddresses } from '../serverAddresses.js';
 import type { ForwardAnswer, ForwardRequest, TransportNotice } from '../transport.js';
 import { dial } from './nodeTcpDial.js';
-import { plainTextFlaw, validateToken } from './nodeTcpFlaw.js';
+import { validatePlainText, validateToken } from './nodeTcpFlaw.js';
 import {
   respondAsync,
   type StreamLimits,
@@ -77,7 +77,7 @@ export interface TcpClientPort {
   /**
    * Sends a request as soon as there is a connection. Calls `done` exactly once, asynchronously.
    */
-  request(request: ForwardRequest, done: TakeAnswer): void;
+  request(request: ForwardRequest, done: ResponseCallback): void;
   /** Connection errors. Each distinct reason is emitted once. */
   readonly notices$: Observable<TransportNotice>;
   /** Fails all pending requests, and calls back once all sockets are closed. Idempotent. */
@@ -112,7 +112,7 @@ class TcpClient implements TcpClientPort {
   readonly #silenceMs: number;
   readonly #watchHoldMs: number;
   /** Requests queued for the next connection. */
-  #queued: [ForwardRequest, TakeAnswer][] = [];
+  #queued: [ForwardRequest, ResponseCallback][] = [];
   #queuedBytes = 0;
   #queuedWatches = 0;
   #stream: TcpForwardStream | undefined;
@@ -153,8 +153,8 @@ class TcpClient implements TcpClientPort {
     this.#backoffMs = 2 * min;
   }
 
-  request(request: ForwardRequest, done: TakeAnswer): void {
-    if (this.#isClosed) return respondAsync(done, answers.notConnected);
+  request(request: ForwardRequest, done: ResponseCallback): void {
+    if (this.#isClosed) return respondAsync(done, transportResponses.notConnected);
     if (this.#stream !== undefined) return this.#send(this.#stream, request, done);
     const { requestsMax, watchesMax, queueBytesMax } = this.#limits;
     const isWatch = request.kind === 'watch';
@@ -162,7 +162,7 @@ class TcpClient implements TcpClientPort {
     if (isWatch && this.#queuedWatches >= watchesMax)
       return respondAsync(done, tooManyWatches(this.#limits));
     if ((!isWatch && queuedRequests >= requestsMax) || this.#queuedBytes > queueBytesMax)
-      return respondAsync(done, answers.overloaded);
+      return respondAsync(done, transportResponses.overloaded);
     this.#queued.push([request, done]);
     this.#queuedBytes += request.bytes.length;
     if (isWatch) this.#queuedWatches++;
@@ -175,7 +175,8 @@ class TcpClient implements TcpClientPort {
     clearTimeout(this.#silenceTimer);
     for (const drainingStream of this.#drainingStreams.keys()) drainingStream.close();
     this.#stream?.close();
-    for (const [, callback] of this.#takeQueued()) respondAsync(callback, answers.notConnected);
+    for (const [, callback] of this.#takeQueued())
+      respondAsync(callback, transportResponses.notConnected);
     if (this.#socketCount === 0) queueMicrotask(done);
     else this.#closeCallbacks.push(done);
   }
@@ -218,12 +219,12 @@ class TcpClient implements TcpClientPort {
     stream.request({ ...membersRequest, firstUnacknowledged: 0, bytes: noBytes }, onMembers, true);
   }
 
-  #send(stream: TcpForwardStream, request: ForwardRequest, done: TakeAnswer): void {
+  #send(stream: TcpForwardStream, request: ForwardRequest, done: ResponseCallback): void {
     const wasIdle =
       stream.pendingCount === 0 && (request.kind !== 'watch' || stream.watchCount === 0);
     if (wasIdle) this.#lastResponseMs = performance.now();
     stream.request(request, (response) => {
-      const isRejected = response.type === 'notDone' && response !== answers.overloaded;
+      const isRejected = response.type === 'notDone' && response !== transportResponses.overloaded;
       if (isRejected && !stream.isEnded) this.#switchServer(stream);
       if (stream.pendingCount === 0 && this.#drainingStreams.has(stream))
         stream.close('switched to another server');
@@ -232,7 +233,7 @@ class TcpClient implements TcpClientPort {
     this.#silenceTimer ??= setTimeout(() => this.#checkSilence(), this.#silenceMs);
   }
 
-  #takeQueued(): [ForwardRequest, TakeAnswer][] {
+  #takeQueued(): [ForwardRequest, ResponseCallback][] {
     const queued = this.#queued;
     this.#queued = [];
     this.#queuedBytes = 0;
@@ -302,7 +303,7 @@ export function advertisedAddresses(report: Uint8Array, options: TcpClientOption
   return membersIn(report).flatMap(({ address, role }) => {
     const parsed = role === 'voter' ? parseAddress(address) : undefined;
     if (parsed === undefined) return [];
-    return plainTextFlaw(options, [['of a server', parsed]]) === undefined ? [parsed] : [];
+    return validatePlainText(options, [['of a server', parsed]]) === undefined ? [parsed] : [];
   });
 }
 
@@ -324,7 +325,7 @@ function parseSeedAddresses(options: TcpClientOptions): Address[] {
     return address;
   });
   const labeledAddresses = addresses.map((address): [string, Address] => ['of a server', address]);
-  const error = plainTextFlaw(options, labeledAddresses) ?? validateToken(options.token);
+  const error = validatePlainText(options, labeledAddresses) ?? validateToken(options.token);
   if (error !== undefined) throw new Error(error);
   return addresses;
 }

@@ -1,12 +1,18 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { asked, eventually, openPair } from '../../../testing/contracts/transportPair.js';
+import {
+  eventually,
+  openPair,
+  sessionlessRequest,
+} from '../../../testing/contracts/transportPair.js';
 import type { ForwardAnswer, Forwarded } from '../transport.js';
 import { type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';
 import { loopback, pairOf } from './nodeTcpPair.fixture.js';
 
 function sendCommand(client: TcpClientPort): ForwardAnswer[] {
   const responses: ForwardAnswer[] = [];
-  client.request(asked('command', Uint8Array.of(1)), (response) => responses.push(response));
+  client.request(sessionlessRequest('command', Uint8Array.of(1)), (response) =>
+    responses.push(response),
+  );
   return responses;
 }
 

@@ -5,7 +5,7 @@
 import { connect, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { onTestFinished } from 'vitest';
-import { converse, eventually, openPair } from '../../../testing/contracts/transportPair.js';
+import { awaitConnection, eventually, openPair } from '../../../testing/contracts/transportPair.js';
 import { ByteWriter } from '../../wire/bytes.js';
 import { beginFrame, endFrame, type FrameHandler, FrameReader } from '../../wire/frame.js';
 import { encodeHello, encodeReply, type Hello } from '../handshakeFormat.js';
@@ -141,7 +141,7 @@ export async function connectedPair(
     if (notice.type === 'refused') reasons.push(`${notice.peer}: ${notice.reason}`);
   });
   await openPair(pair);
-  await converse(pair.b, 'b', pair.a, 'a');
+  await awaitConnection(pair.b, 'b', pair.a, 'a');
   return { ...pair, reasons };
 }
 
@@ -151,8 +151,8 @@ export async function expectClosedAndPairHealthy(
   rawClient: RawClient,
 ): Promise<void> {
   await eventually(() => rawClient.isClosed, 'the raw client is disconnected');
-  await converse(pair.b, 'b', pair.a, 'a');
-  await converse(pair.a, 'a', pair.b, 'b');
+  await awaitConnection(pair.b, 'b', pair.a, 'a');
+  await awaitConnection(pair.a, 'a', pair.b, 'b');
 }
 
 /** Returns deterministic pseudo-random bytes (xorshift32). */

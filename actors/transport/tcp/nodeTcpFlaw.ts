@@ -14,7 +14,7 @@ type SecurityOptions = Pick<
 >;
 
 /** Returns an error message if any of the labeled addresses would be used without protection. */
-export function plainTextFlaw(
+export function validatePlainText(
   { tls, plainTextBeyondLoopback = false }: SecurityOptions,
   addresses: Iterable<readonly [string, Address]>,
 ): string | undefined {

@@ -7,12 +7,12 @@ import type { ServerId } from '../../../machines/entry.js';
 import { WireError } from '../../wire/wireError.js';
 import type { BufferRetainer } from '../bufferRetention.js';
 import {
-  decodeRequest,
-  encodeAnswer,
+  decodeForwardRequest,
+  encodeForwardResponse,
   type ForwardedRequest,
   isLongLivedRequest,
 } from '../forwardFormat.js';
-import { answers } from '../pendingAnswers.js';
+import { transportResponses } from '../pendingAnswers.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport.js';
 import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
 import { type StreamLimits, tooManyWatches } from './nodeTcpForwardStream.js';
@@ -51,7 +51,9 @@ export class TcpForwardSource implements ConnectionHandler {
 
   onMessage(body: Uint8Array): void {
     const { kind, retainer, requests$ } = this.#options;
-    const request = decodeRequest(isLongLivedRequest(body) ? body.slice() : retainer.retain(body));
+    const request = decodeForwardRequest(
+      isLongLivedRequest(body) ? body.slice() : retainer.retain(body),
+    );
     if ((request.term === 0) !== (kind === 'client'))
       throw new WireError(`a request for term ${request.term} on a ${kind} connection`);
     const pending = this.#pendingCountFor(request);
@@ -60,7 +62,7 @@ export class TcpForwardSource implements ConnectionHandler {
     const forwarded = new TcpForwarded(this, request);
     const rejection = this.#checkLimits(request);
     if (rejection !== undefined) forwarded.answer(rejection);
-    else if (!requests$.observed) forwarded.answer(answers.nobodyListens);
+    else if (!requests$.observed) forwarded.answer(transportResponses.noHandler);
     else requests$.next(forwarded);
     this.#applyBackpressure();
   }
@@ -105,7 +107,7 @@ export class TcpForwardSource implements ConnectionHandler {
    */
   respond(forwarded: TcpForwarded, response: ForwardAnswer): void {
     if (forwarded.kind === 'watch') {
-      this.#send(forwarded, this.#hasCapacity ? response : answers.overloaded);
+      this.#send(forwarded, this.#hasCapacity ? response : transportResponses.overloaded);
     } else this.whenWritable(() => this.#send(forwarded, response));
   }
 
@@ -121,11 +123,11 @@ export class TcpForwardSource implements ConnectionHandler {
     this.#disconnectCallbacks.delete(forwarded);
     const connection = this.#connection;
     if (connection.isEnded) return;
-    encodeAnswer(connection.beginFrame(), id, response);
+    encodeForwardResponse(connection.beginFrame(), id, response);
     if (!connection.endFrame()) {
       const { messageBytesMax } = this.#options.limits;
       const reason = `the response exceeds the message limit of ${messageBytesMax} bytes`;
-      encodeAnswer(connection.beginFrame(), id, { type: 'unknown', reason });
+      encodeForwardResponse(connection.beginFrame(), id, { type: 'unknown', reason });
       connection.endFrame();
     }
     this.#applyBackpressure();
@@ -138,7 +140,9 @@ export class TcpForwardSource implements ConnectionHandler {
   #checkLimits({ kind }: ForwardRequest): ForwardAnswer | undefined {
     const { limits } = this.#options;
     if (kind !== 'watch') {
-      return this.#pendingRequests.count > limits.requestsMax ? answers.overloaded : undefined;
+      return this.#pendingRequests.count > limits.requestsMax
+        ? transportResponses.overloaded
+        : undefined;
     }
     const { count, bytes } = this.#pendingWatches;
     const isOverLimit = count > limits.watchesMax || bytes > limits.queueBytesMax;

@@ -5,9 +5,9 @@
 
 import { largePayloadBytesMin } from '../../wire/wire.js';
 import { WireError } from '../../wire/wireError.js';
-import { decodeAnswer, encodeRequest } from '../forwardFormat.js';
+import { decodeForwardResponse, encodeForwardRequest } from '../forwardFormat.js';
 import type { DialerHandshake } from '../handshake.js';
-import { answers, PendingAnswers, type TakeAnswer } from '../pendingAnswers.js';
+import { PendingRequests, type ResponseCallback, transportResponses } from '../pendingAnswers.js';
 import { olderReleaseMessage, requiredFeatureLevel } from '../requestLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport.js';
 import type { TcpConnection } from './nodeTcpConnection.js';
@@ -19,7 +19,7 @@ import type { ConnectionLimits } from './nodeTcpLimits.js';
  * A stream that fails every request. Used for unknown servers and when the transport is not open.
  */
 export const unopenedStream: ForwardStream = {
-  request: (_request, onResponse) => respondAsync(onResponse, answers.notConnected),
+  request: (_request, onResponse) => respondAsync(onResponse, transportResponses.notConnected),
   close: () => {},
 };
 
@@ -52,7 +52,7 @@ export class TcpForwardStream implements ForwardStream {
   readonly #limits: StreamLimits;
   readonly #term: number;
   readonly #listener: StreamListener;
-  readonly #pending = new PendingAnswers();
+  readonly #pending = new PendingRequests();
   readonly #handshake: DialerHandshake;
   /** Requests that need a feature level, held until the handshake reveals the peer's level. */
   readonly #heldRequests: Parameters<TcpForwardStream['request']>[] = [];
@@ -100,11 +100,11 @@ export class TcpForwardStream implements ForwardStream {
   /** A background request may stay pending forever, and does not count as pending. */
   request(
     request: ForwardRequest,
-    onResponse: TakeAnswer,
+    onResponse: ResponseCallback,
     isBackground = isMembersLongPoll(request),
   ): void {
     const connection = this.#connection;
-    if (connection.isEnded) return respondAsync(onResponse, answers.notConnected);
+    if (connection.isEnded) return respondAsync(onResponse, transportResponses.notConnected);
     if (requiredFeatureLevel(request.kind) > 0 && !this.#isEstablished) {
       this.#heldRequests.push([request, onResponse, isBackground]);
       return;
@@ -115,7 +115,7 @@ export class TcpForwardStream implements ForwardStream {
     const { bytes } = request;
     const { length } = bytes;
     const isLong = length >= largePayloadBytesMin;
-    encodeRequest(connection.beginFrame(), id, this.#term, request, !isLong);
+    encodeForwardRequest(connection.beginFrame(), id, this.#term, request, !isLong);
     if (isLong ? connection.endLongFrame(bytes) : connection.endFrame()) return;
     const { messageBytesMax } = this.#limits;
     const reason = `a request of ${length} bytes exceeds the message limit of ${messageBytesMax}`;
@@ -133,16 +133,17 @@ export class TcpForwardStream implements ForwardStream {
     if (featureLevel < requiredFeatureLevel(kind))
       return { type: 'threw', message: olderReleaseMessage('this server') };
     const { requestsMax, watchesMax, queueBytesMax } = this.#limits;
-    if (this.#connection.unsentBytes > queueBytesMax) return answers.overloaded;
-    if (kind !== 'watch') return this.pendingCount < requestsMax ? undefined : answers.overloaded;
+    if (this.#connection.unsentBytes > queueBytesMax) return transportResponses.overloaded;
+    if (kind !== 'watch')
+      return this.pendingCount < requestsMax ? undefined : transportResponses.overloaded;
     return this.#watchCount < watchesMax ? undefined : tooManyWatches(this.#limits);
   }
 
   #withCounting(
     kind: ForwardRequest['kind'],
     isBackground: boolean,
-    onResponse: TakeAnswer,
-  ): TakeAnswer {
+    onResponse: ResponseCallback,
+  ): ResponseCallback {
     if (kind !== 'watch' && !isBackground) return onResponse;
     const adjustCount = (delta: number) => {
       if (isBackground) this.#backgroundCount += delta;
@@ -159,7 +160,7 @@ export class TcpForwardStream implements ForwardStream {
     this.#isEstablished = true;
     this.#connection.handler = {
       onMessage: (body) => {
-        const { id, answer: response } = decodeAnswer(body);
+        const { id, answer: response } = decodeForwardResponse(body);
         this.#listener.onResponse?.();
         if (!this.#pending.settle(id, response))
           throw new WireError(`a response to request ${id}, which is not pending`);
@@ -174,7 +175,9 @@ export class TcpForwardStream implements ForwardStream {
     // If the handshake did not complete, no request was sent, so the outcome is *not done*.
     for (const [, onResponse] of this.#heldRequests.splice(0))
       respondAsync(onResponse, notConnected(reason));
-    this.#pending.settleAll(this.#isEstablished ? answers.streamEnded : notConnected(reason));
+    this.#pending.settleAll(
+      this.#isEstablished ? transportResponses.streamEnded : notConnected(reason),
+    );
     this.#listener.onEnd?.(reason);
   }
 }
@@ -185,10 +188,10 @@ function isMembersLongPoll({ kind, sequence }: ForwardRequest): boolean {
 }
 
 function notConnected(reason: string): ForwardAnswer {
-  return { type: 'notDone', reason: `${answers.notConnected.reason}: ${reason}` };
+  return { type: 'notDone', reason: `${transportResponses.notConnected.reason}: ${reason}` };
 }
 
 /** Delivers a response asynchronously. */
-export function respondAsync(onResponse: TakeAnswer, response: ForwardAnswer): void {
+export function respondAsync(onResponse: ResponseCallback, response: ForwardAnswer): void {
   queueMicrotask(() => onResponse(response));
 }

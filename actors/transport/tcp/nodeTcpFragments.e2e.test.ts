@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { AppendEntriesRequest } from '../../../machines/messages.js';
 import {
-  asked,
-  converse,
+  awaitConnection,
   eventually,
   heartbeat,
-  opened,
   openPair,
+  openTransport,
+  sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { FragmentAssembler } from '../../wire/frameFragments.js';
@@ -35,7 +35,7 @@ describe('a message that is longer than a frame', () => {
   it('arrives intact', async () => {
     const pair = await pairOf();
     await openPair(pair);
-    await converse(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
     const arrived: AppendEntriesRequest[] = [];
     pair.b.messages$.subscribe((message) => arrived.push(message as AppendEntriesRequest));
     const sent = [append(41, 8 * mebibyte), append(42, 256 * 1024), append(43, 3)];
@@ -59,7 +59,7 @@ describe('a message that is longer than a frame', () => {
     const responseLengths: number[] = [];
     const sizes = [1, 8 * mebibyte, 2, 300_000, 3];
     for (const size of sizes)
-      stream.request(asked('command', new Uint8Array(size)), (response) =>
+      stream.request(sessionlessRequest('command', new Uint8Array(size)), (response) =>
         responseLengths.push(response.type === 'done' ? response.bytes.length : -1),
       );
     await eventually(() => responseLengths.length === sizes.length, 'all are answered');
@@ -89,7 +89,7 @@ describe('a long message in flight', () => {
         `${message.type} ${'prevLogIndex' in message ? message.prevLogIndex : ''} ${message.term}`,
       );
     });
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     // Wait for the last heartbeat, identified by its term, so none is in flight when b pauses.
     let term = 0;
     await eventually(() => {

@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import {
-  asked,
-  converse,
+  awaitConnection,
   eventually,
   heartbeat,
-  opened,
+  openTransport,
+  sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
 import { encodeMessage } from '../../wire/wire.js';
 import { decodeReply, type Hello } from '../handshakeFormat.js';
@@ -144,7 +144,7 @@ describe('a connection that impersonates a server', () => {
     await eventually(() => rawClients.every(({ frames }) => frames.length > 0), 'all are admitted');
     const longestFrame = Uint8Array.of(0, 0, 4, 1, 1, 1, 1, 1);
     for (const rawClient of rawClients) rawClient.send(longestFrame);
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(50 * 1024 * 1024);
     for (const rawClient of rawClients) rawClient.socket.destroy();
   });
@@ -172,10 +172,12 @@ it('survives a listener that replies with garbage', async () => {
     socket.end(randomBytes(5_000, connectionCount));
   }, pair.ports.b);
   onTestFinished(() => closeRawServer(server));
-  await opened(pair.a, pair.options('a'));
+  await openTransport(pair.a, pair.options('a'));
   const responseTypes: string[] = [];
   await eventually(() => connectionCount > 5, 'it dials again and again');
-  pair.a.forward('b', 1).request(asked('command'), ({ type }) => responseTypes.push(type));
+  pair.a
+    .forward('b', 1)
+    .request(sessionlessRequest('command'), ({ type }) => responseTypes.push(type));
   await eventually(() => responseTypes.length > 0, 'a request is answered');
   expect(responseTypes).toEqual(['notDone']);
 });

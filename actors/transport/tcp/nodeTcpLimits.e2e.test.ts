@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../../machines/messages.js';
 import {
-  asked,
-  converse,
+  awaitConnection,
   eventually,
   heartbeat,
-  opened,
   openPair,
+  openTransport,
+  sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
 import type { ForwardAnswer } from '../transport.js';
 import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
@@ -29,7 +29,7 @@ describe('limits', () => {
         new DataView(body.buffer, body.byteOffset).getUint32(6, true),
       );
     });
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     await eventually(() => silentServer.sockets.length === 1, 'a is connected');
     await eventually(() => {
       pair.a.send('b', 0, heartbeat('a', 1));
@@ -56,8 +56,8 @@ describe('limits', () => {
     const pair = await pairOf({ messageBytesMax: 10_000 });
     const notices = noticesOf(pair.a);
     await openPair(pair);
-    await converse(pair.a, 'a', pair.b, 'b');
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     const terms: number[] = [];
     pair.b.messages$.subscribe(({ term }) => terms.push(term));
     pair.a.send('b', 0, heartbeat('a', 501));
@@ -65,7 +65,7 @@ describe('limits', () => {
     pair.a.send('b', 0, heartbeat('a', 502));
     await eventually(() => terms.length >= 2, 'the others arrive');
     expect(terms).toEqual([501, 502]);
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     pair.a.send('b', 0, bigMessage(10_000));
     expect(reasonsOf(notices).match(/raise messageBytesMax/g)).toHaveLength(1);
   });
@@ -77,7 +77,7 @@ describe('limits', () => {
     const stream = pair.a.forward('b', 1);
     const responses: ForwardAnswer[] = [];
     const sendCommand = (bytes: number) =>
-      stream.request(asked('command', new Uint8Array(bytes)), (response) =>
+      stream.request(sessionlessRequest('command', new Uint8Array(bytes)), (response) =>
         responses.push(response),
       );
     for (const bytes of [20_000, 10, 10]) sendCommand(bytes);
@@ -95,7 +95,9 @@ describe('limits', () => {
       request.answer({ type: 'done', index: 1, bytes: new Uint8Array(20_000) }),
     );
     const responses: ForwardAnswer[] = [];
-    pair.a.forward('b', 1).request(asked('query'), (response) => responses.push(response));
+    pair.a
+      .forward('b', 1)
+      .request(sessionlessRequest('query'), (response) => responses.push(response));
     await eventually(() => responses.length > 0, 'the response arrives');
     const reason = 'the response exceeds the message limit of 10000 bytes';
     expect(responses).toEqual([{ type: 'unknown', reason }]);
@@ -113,7 +115,7 @@ describe('limits', () => {
     let doneCount = 0;
     const count = 1_500;
     for (let i = 0; i < count; i++)
-      stream.request(asked('query', new Uint8Array(10)), ({ type }) => {
+      stream.request(sessionlessRequest('query', new Uint8Array(10)), ({ type }) => {
         if (type === 'done') doneCount++;
       });
     await eventually(() => doneCount === count, 'all are answered all the same');

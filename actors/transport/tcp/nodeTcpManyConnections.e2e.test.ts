@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { converse, eventually } from '../../../testing/contracts/transportPair.js';
+import { awaitConnection, eventually } from '../../../testing/contracts/transportPair.js';
 import { decodeReply } from '../handshakeFormat.js';
 import {
   connectedPair,
@@ -24,7 +24,7 @@ describe('many untrusted connections', () => {
       return pair.reasons.some((reason) => reason.includes(budgetError));
     }, 'one of them is closed');
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(50_000_000);
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     for (const rawClient of rawClients) rawClient.socket.destroy();
   });
 
@@ -45,7 +45,7 @@ describe('many untrusted connections', () => {
     const rawClients: RawClient[] = [];
     for (let i = 0; i < 1_000; i++) {
       rawClients.push(new RawClient(pair.ports.a));
-      if (i % 100 === 99) await converse(pair.b, 'b', pair.a, 'a');
+      if (i % 100 === 99) await awaitConnection(pair.b, 'b', pair.a, 'a');
     }
     await eventually(
       () => rawClients.filter(({ isClosed }) => !isClosed).length === 100,
@@ -55,7 +55,7 @@ describe('many untrusted connections', () => {
     joiningServer.send(helloFrame({ kind: 'forward' }));
     await eventually(() => joiningServer.frames.length > 0, 'a server is admitted');
     expect(pair.reasons.filter((reason) => reason.includes('100 connections'))).toHaveLength(1);
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     for (const rawClient of [joiningServer, ...rawClients]) rawClient.socket.destroy();
   });
 
@@ -71,7 +71,7 @@ describe('many untrusted connections', () => {
     expect(reply.type === 'refused' && reply.reason).toMatch(/3 forward connections are open/);
     rawClients[0]!.socket.destroy();
     await eventually(() => rawClients[0]!.isClosed, 'one leaves');
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     const fifth = new RawClient(pair.ports.a);
     fifth.send(helloFrame({ kind: 'forward' }));
     await eventually(() => fifth.frames.length > 0, 'the response arrives');

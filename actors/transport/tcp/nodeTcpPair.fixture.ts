@@ -1,7 +1,7 @@
 /** Helpers for TCP transport tests: a pair of transports on free ports. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { stopped, type TransportPair } from '../../../testing/contracts/transportPair.js';
+import { closeTransport, type TransportPair } from '../../../testing/contracts/transportPair.js';
 import { freePorts } from '../nodeFreePorts.fixture.js';
 import type { Transport, TransportNotice, TransportOptions } from '../transport.js';
 import type { TcpOptions } from './nodeTcpLimits.js';
@@ -55,7 +55,7 @@ export async function tcpPair(a: TcpOptions = {}, b: TcpOptions = a): Promise<Tc
       servers,
       knownStores: {},
     }),
-    close: async () => void (await Promise.all(transports.map(stopped))),
+    close: async () => void (await Promise.all(transports.map(closeTransport))),
   };
 }
 

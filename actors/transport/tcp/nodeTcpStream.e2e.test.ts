@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import {
-  asked,
-  converse,
+  awaitConnection,
   eventually,
   heartbeat,
+  sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
 import { encodeMessage } from '../../wire/wire.js';
-import { encodeRequest } from '../forwardFormat.js';
+import { encodeForwardRequest } from '../forwardFormat.js';
 import {
   connectedPair,
   expectClosedAndPairHealthy,
@@ -19,7 +19,9 @@ import {
 describe('a valid stream', () => {
   const message = (term: number) => frame((writer) => encodeMessage(writer, heartbeat('b', term)));
   const request = (term: number) =>
-    frame((writer) => encodeRequest(writer, 1, term, asked('command', randomBytes(40, 3))));
+    frame((writer) =>
+      encodeForwardRequest(writer, 1, term, sessionlessRequest('command', randomBytes(40, 3))),
+    );
   const anonymous = { serverId: '', storeId: '', receiverId: '' };
   const streams = {
     raft: [helloFrame(), message(3), message(4)],
@@ -43,8 +45,8 @@ describe('a valid stream', () => {
       () => rawClients.every(({ isClosed }) => isClosed),
       'all connections are closed',
     );
-    await converse(pair.b, 'b', pair.a, 'a');
-    await converse(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
   });
 
   const violations: readonly [string, readonly Uint8Array[]][] = [

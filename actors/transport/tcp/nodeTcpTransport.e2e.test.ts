@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { transportContract } from '../../../testing/contracts/transportContract.js';
 import {
-  asked,
-  converse,
+  awaitConnection,
+  closeTransport,
   eventually,
   heartbeat,
-  opened,
   openPair,
-  stopped,
+  openTransport,
+  sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
 import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
 import {
@@ -33,20 +33,22 @@ describe('opening and closing', () => {
   it('reports a port in use, and opens once the port is free', async () => {
     const { a, ports, options } = await pairOf();
     const blocker = await startRawServer(() => {}, ports.a);
-    const error: NodeJS.ErrnoException = await opened(a, options('a')).catch((reason) => reason);
+    const error: NodeJS.ErrnoException = await openTransport(a, options('a')).catch(
+      (reason) => reason,
+    );
     expect(error.code).toBe('EADDRINUSE');
     expect(error.message).toBe(
       `port ${ports.a} on ${loopback} is taken by another program; ` +
         'free it or choose another with --listen',
     );
     await closeRawServer(blocker);
-    await opened(a, options('a'));
+    await openTransport(a, options('a'));
   });
 
   it('reports an invalid address', async () => {
     const { a, options } = await pairOf();
     const servers = { ...options('a').servers, b: 'localhost' };
-    await expect(opened(a, { ...options('a'), servers })).rejects.toThrow(
+    await expect(openTransport(a, { ...options('a'), servers })).rejects.toThrow(
       'the address of server b is "localhost"; write it as host:port, for example 127.0.0.1:7101',
     );
   });
@@ -54,8 +56,8 @@ describe('opening and closing', () => {
   it('listens on the listen option instead of its own address', async () => {
     const { ports, options, createTransport, b } = await pairOf();
     const a = createTransport({ listen: `${loopback}:${ports.b}` });
-    await opened(a, options('a'));
-    await expect(opened(b, options('b'))).rejects.toThrow(/is taken/);
+    await openTransport(a, options('a'));
+    await expect(openTransport(b, options('b'))).rejects.toThrow(/is taken/);
   });
 
   it('leaves no socket and no timer behind', async () => {
@@ -68,9 +70,9 @@ describe('opening and closing', () => {
     const pair = await tcpPair();
     const notices = noticesOf(pair.a);
     await openPair(pair);
-    await converse(pair.a, 'a', pair.b, 'b');
-    pair.a.forward('b', 1).request(asked('query'), () => {});
-    await stopped(pair.b);
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
+    pair.a.forward('b', 1).request(sessionlessRequest('query'), () => {});
+    await closeTransport(pair.b);
     await eventually(() => reasonsOf(notices).includes('ECONNREFUSED'), 'a waits to dial again');
     expect(countResources(/TCPServerWrap/)).toBeGreaterThan(0);
     await pair.close();
@@ -82,24 +84,24 @@ describe('reconnecting', () => {
   it('reconnects to a restarted server, in both directions', async () => {
     const pair = await pairOf({ reconnectMinMs: 1, reconnectMaxMs: 10 });
     await openPair(pair);
-    await converse(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
     let { b } = pair;
     for (let restart = 0; restart < 3; restart++) {
-      await stopped(b);
+      await closeTransport(b);
       b = pair.createTransport({ reconnectMinMs: 1, reconnectMaxMs: 10 });
-      await opened(b, pair.options('b'));
-      await converse(pair.a, 'a', b, 'b');
-      await converse(b, 'b', pair.a, 'a');
+      await openTransport(b, pair.options('b'));
+      await awaitConnection(pair.a, 'a', b, 'b');
+      await awaitConnection(b, 'b', pair.a, 'a');
     }
   });
 
   it('skips the backoff when the server connects first', async () => {
     const pair = await pairOf({ reconnectMinMs: 3_600_000, reconnectMaxMs: 3_600_000 });
     const notices = noticesOf(pair.a);
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     await eventually(() => reasonsOf(notices).includes('ECONNREFUSED'), 'a could not reach b');
-    await opened(pair.b, pair.options('b'));
-    await converse(pair.a, 'a', pair.b, 'b');
+    await openTransport(pair.b, pair.options('b'));
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
   });
 
   it('reports an unreachable server once, however often it redials', async () => {
@@ -111,7 +113,7 @@ describe('reconnecting', () => {
       socket.destroy();
     }, pair.ports.b);
     onTestFinished(() => closeRawServer(closingServer));
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     await eventually(() => dialCount > 20, 'it tries again and again');
     expect(notices.length).toBeLessThanOrEqual(2);
     expect(reasonsOf(notices)).toContain(
@@ -122,7 +124,7 @@ describe('reconnecting', () => {
   it('redials a connection on which no message arrives', async () => {
     const pair = await pairOf({ silenceMs: 20, reconnectMinMs: 1 });
     const silentServer = await startSilentServer(pair);
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     await eventually(() => {
       pair.a.send('b', 0, heartbeat('a', 1));
       return silentServer.sockets.length >= 3;
@@ -135,7 +137,7 @@ describe('reconnecting', () => {
     const pair = await pairOf({ silenceMs: 5_000 });
     let received = 0;
     const silentServer = await startSilentServer(pair, () => received++);
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     for (let i = 1; i <= 3; i++) {
       pair.a.send('b', 0, heartbeat('a', i));
       await eventually(() => received === i, 'the message arrives');
@@ -149,8 +151,8 @@ describe('reconnecting', () => {
     const { a, b, options } = pair;
     const servers = { ...options('a').servers, c: `${loopback}:${pair.ports.b}` };
     const notices = noticesOf(a);
-    await opened(b, options('b'));
-    await opened(a, { ...options('a'), servers });
+    await openTransport(b, options('b'));
+    await openTransport(a, { ...options('a'), servers });
     await eventually(
       () => reasonsOf(notices).includes('this is "b", not "c"'),
       'a reports the mismatch',

@@ -24,7 +24,7 @@ import type {
 import type { TcpConnection } from './nodeTcpConnection.js';
 import { TcpContext } from './nodeTcpContext.js';
 import { DuplicateIdDetector } from './nodeTcpDuplicateIds.js';
-import { createTokenCheck, plainTextFlaw, validateToken } from './nodeTcpFlaw.js';
+import { createTokenCheck, validatePlainText, validateToken } from './nodeTcpFlaw.js';
 import { type ForwardSourceOptions, TcpForwardSource } from './nodeTcpForwardSource.js';
 import { type StreamLimits, TcpForwardStream, unopenedStream } from './nodeTcpForwardStream.js';
 import { type ProbeCallback, probeJoiningServer } from './nodeTcpHandshake.js';
@@ -133,7 +133,8 @@ class TcpTransport implements Transport {
     const { tls } = this.#options;
     try {
       const validationError =
-        plainTextFlaw(this.#options, labeledAddresses) ?? validateToken(this.#options.clientToken);
+        validatePlainText(this.#options, labeledAddresses) ??
+        validateToken(this.#options.clientToken);
       if (validationError !== undefined) return failAsync(done, validationError);
       const onTlsError = (reason: string) =>
         this.#emitNotice({ type: 'refused', peer: 'tls', reason });
@@ -263,7 +264,7 @@ class TcpTransport implements Transport {
 
   /** Returns an error message if the address must not be used without TLS. */
   #validateAddress(label: string, address: Address): string | undefined {
-    return plainTextFlaw(this.#options, [[label, address]]);
+    return validatePlainText(this.#options, [[label, address]]);
   }
 
   #emitNotice(notice: TransportNotice): void {

@@ -1,6 +1,10 @@
 /** Tests of watches over TCP: long polls that must not delay other requests. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { asked, eventually, openPair } from '../../../testing/contracts/transportPair.js';
+import {
+  eventually,
+  openPair,
+  sessionlessRequest,
+} from '../../../testing/contracts/transportPair.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
 import { type TcpClientOptions, tcpClientPort } from './nodeTcpClient.js';
 import { startSilentServer } from './nodeTcpFakePeers.fixture.js';
@@ -21,7 +25,9 @@ function clientOf(port: number, options: Partial<TcpClientOptions> = {}) {
   });
   const sendRequest = (kind: Forwarded['kind'], length = 1): ForwardAnswer[] => {
     const responses: ForwardAnswer[] = [];
-    client.request(asked(kind, new Uint8Array(length)), (response) => responses.push(response));
+    client.request(sessionlessRequest(kind, new Uint8Array(length)), (response) =>
+      responses.push(response),
+    );
     return responses;
   };
   return { sendRequest, close, reasons };

@@ -4,11 +4,11 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { transportContract } from '../../../testing/contracts/transportContract.js';
 import {
-  converse,
+  awaitConnection,
   eventually,
   heartbeat,
-  opened,
   openPair,
+  openTransport,
 } from '../../../testing/contracts/transportPair.js';
 import { decodeReply, type Hello } from '../handshakeFormat.js';
 import { certificateName } from '../peerIdentity.js';
@@ -23,11 +23,11 @@ import {
   tcpPair,
 } from './nodeTcpPair.fixture.js';
 import { type TlsOptions, tlsFiles } from './nodeTls.js';
-import { authority, type Claims } from './nodeTlsCertificates.fixture.js';
+import { type Claims, createAuthority } from './nodeTlsCertificates.fixture.js';
 
-const ca = authority('the servers');
-const clientCa = authority('the clients');
-const foreignCa = authority('another CA');
+const ca = createAuthority('the servers');
+const clientCa = createAuthority('the clients');
+const foreignCa = createAuthority('another CA');
 
 function serverTls(id: string, issuer = ca, claims: Claims = {}): TlsOptions {
   const uris = [certificateName('contract', id)];
@@ -76,7 +76,7 @@ describe('a server', () => {
       let arrived = 0;
       pair.a.messages$.subscribe(() => arrived++);
       pair.a.forwarded$.subscribe(() => arrived++);
-      await opened(pair.a, pair.options('a'));
+      await openTransport(pair.a, pair.options('a'));
       const rawClient = new RawClient(pair.ports.a, tls);
       rawClient.send(helloFrame({ kind }));
       await eventually(() => rawClient.frames.length > 0, 'the response arrives');
@@ -98,7 +98,7 @@ describe('a server', () => {
     const pair = await pairOf({ ...tlsOfA, reconnectMinMs: 1 });
     const notices = noticesOf(pair.a);
     const listener = await startTlsServer(tls, pair.ports.b);
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     await eventually(() => reason.test(reasonsOf(notices)), 'a reports it');
     pair.a.send('b', 0, heartbeat('a', 1));
     expect(listener.receivedBytes).toBe(0);
@@ -106,7 +106,9 @@ describe('a server', () => {
 
   it('does not listen with the certificate of another server', async () => {
     const pair = await pairOf({ tls: serverTls('b') });
-    await expect(opened(pair.a, pair.options('a'))).rejects.toThrow(/is not for raftchart:.*\/a/);
+    await expect(openTransport(pair.a, pair.options('a'))).rejects.toThrow(
+      /is not for raftchart:.*\/a/,
+    );
   });
 
   it('reports the problem when only one side uses TLS', async () => {
@@ -122,9 +124,9 @@ describe('a server', () => {
     await openPair(pair);
     const rawClients = Array.from({ length: 20 }, () => new RawClient(pair.ports.a));
     rawClients.forEach((rawClient, i) => i % 2 === 0 && rawClient.send(Uint8Array.of(22, 3, 1)));
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
     await eventually(() => rawClients.every(({ isClosed }) => isClosed), 'they are closed');
-    await converse(pair.b, 'b', pair.a, 'a');
+    await awaitConnection(pair.b, 'b', pair.a, 'a');
   });
 });
 
@@ -176,7 +178,7 @@ describe('a client', () => {
     'with %s is accepted or rejected accordingly',
     async (_, options, tls, hello, expected) => {
       const pair = await pairOf(options, tlsOfB);
-      await opened(pair.a, pair.options('a'));
+      await openTransport(pair.a, pair.options('a'));
       const rawClient = new RawClient(pair.ports.a, tls);
       rawClient.send(hello);
       await eventually(() => rawClient.frames.length > 0, 'the response arrives');
@@ -189,7 +191,7 @@ describe('a client', () => {
   it('may use any certificate of the server CA if there is no client CA', async () => {
     const singleCa = { tls: { ...tlsOfA.tls, clientCa: undefined } };
     const pair = await pairOf(singleCa, tlsOfB);
-    await opened(pair.a, pair.options('a'));
+    await openTransport(pair.a, pair.options('a'));
     const rawClient = new RawClient(pair.ports.a, certified(ca.issue({})));
     rawClient.send(client());
     await eventually(() => rawClient.frames.length > 0, 'the response arrives');
@@ -220,7 +222,7 @@ describe('plain text', () => {
       const remedy =
         /192\.0\.2\.1:7101, is beyond this machine.*give tls.*plainTextBeyondLoopback$/;
       await expect(
-        opened(createTransport(pair), { ...pair.options('a'), servers }),
+        openTransport(createTransport(pair), { ...pair.options('a'), servers }),
       ).rejects.toThrow(remedy);
     },
   );
@@ -229,7 +231,7 @@ describe('plain text', () => {
     const pair = await pairOf({ plainTextBeyondLoopback: true });
     // 0.0.0.0 does not count as loopback, and a connection to it stays on this machine.
     const servers = { ...pair.options('a').servers, b: `0.0.0.0:${pair.ports.b}` };
-    await opened(pair.a, { ...pair.options('a'), servers });
+    await openTransport(pair.a, { ...pair.options('a'), servers });
   });
 });
 
@@ -256,7 +258,7 @@ describe('a certificate that is replaced', () => {
     expect(after).not.toBe(before);
     expect(await fetchSerialNumber()).toBe(after);
     vi.useRealTimers();
-    await converse(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
   });
 });
 
@@ -271,12 +273,12 @@ describe('certificates in files', () => {
     expect(tlsFiles(paths)()).toEqual({ ...texts, clientCa: undefined });
     const pair = await pairOf({ tls: tlsFiles(paths) }, tlsOfB);
     await openPair(pair);
-    await converse(pair.a, 'a', pair.b, 'b');
+    await awaitConnection(pair.a, 'a', pair.b, 'b');
   });
 
   it('cause a one-line error if they are missing', async () => {
     const pair = await pairOf({ tls: tlsFiles({ ca: 'nowhere.pem', cert: 'x', key: 'y' }) });
-    await expect(opened(pair.a, pair.options('a'))).rejects.toThrow(
+    await expect(openTransport(pair.a, pair.options('a'))).rejects.toThrow(
       /^tls cannot be loaded: ENOENT.*nowhere\.pem/,
     );
   });

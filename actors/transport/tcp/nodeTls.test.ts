@@ -2,9 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { certificateName } from '../peerIdentity.js';
 import { serverNamesIn, TlsCredentials } from './nodeTls.js';
-import { authority } from './nodeTlsCertificates.fixture.js';
+import { createAuthority } from './nodeTlsCertificates.fixture.js';
 
-const ca = authority('the servers');
+const ca = createAuthority('the servers');
 const nameOfA = certificateName('north', 'a');
 
 describe('the names in a certificate', () => {

@@ -25,7 +25,7 @@ export interface Authority {
 }
 
 /** Creates a self-signed certificate authority. */
-export function authority(name: string): Authority {
+export function createAuthority(name: string): Authority {
   const keys = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const issuer = { name, key: keys.privateKey };
   return {

@@ -3,7 +3,7 @@
  * append is applied at most once.
  */
 
-import { PromisingClient } from '../../../actors/client/promisingClient.js';
+import { AsyncClient } from '../../../actors/client/promisingClient.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
@@ -13,14 +13,14 @@ import type { Appender, AppendOutcome } from './appender.js';
 
 export class ClerkAppender implements Appender {
   readonly #port: TcpClientPort;
-  readonly #client: PromisingClient<Uint8Array, Uint8Array, Uint8Array, Uint8Array>;
+  readonly #client: AsyncClient<Uint8Array, Uint8Array, Uint8Array, Uint8Array>;
   readonly #clerk: Clerk;
   #isClosed = false;
 
   /** Connects to the cluster by the addresses (`host:port`) of its servers. */
   constructor(cluster: string, servers: readonly string[]) {
     this.#port = tcpClientPort({ cluster, servers });
-    this.#client = new PromisingClient({
+    this.#client = new AsyncClient({
       port: this.#port,
       clock: systemClock(),
       codec: bytesCodec,

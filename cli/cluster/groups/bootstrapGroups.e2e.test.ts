@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { directoryStore } from '../../../actors/store/nodeDirectoryStore.js';
-import { Workplace } from '../../commandRun.fixture.js';
+import { TempWorkspace } from '../../commandRun.fixture.js';
 import { bootstrapCluster } from '../bootstrapCluster.js';
 import { type ClusterPlan, clusterPlan } from '../clusterPlan.js';
 import {
@@ -12,11 +12,11 @@ import {
   resolveGroupCount,
 } from './bootstrapGroups.js';
 
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let plan: ClusterPlan;
 
 beforeEach(async () => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
   const data = path.join(workspace.folder, 'data');
   plan = clusterPlan({ cluster: 'main', data, port: 7001, servers: 3 });
   await bootstrapCluster(plan);

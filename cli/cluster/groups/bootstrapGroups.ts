@@ -7,14 +7,16 @@ import { surveyFolder } from '../../../actors/membership/survey.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { groupName } from '../../../services/kv/hosting/groupName.js';
 import { groupFolder, inspectGroups } from '../../../services/kv/nodeKvFolder.js';
-import { Refusal, refuse } from '../../refusal.js';
+import { CliError, throwAsCliError } from '../../refusal.js';
 import { bootstrapServers, emptyServers } from '../bootstrapCluster.js';
 import type { ClusterPlan, PlannedServer } from '../clusterPlan.js';
 import { groupPort } from './groupPorts.js';
 
 /** Returns the highest group number in any server's folder, and at least 1. */
 export async function countExistingGroups({ servers }: ClusterPlan): Promise<number> {
-  const inspections = servers.map(({ folder }) => promisify(inspectGroups)(folder).catch(refuse));
+  const inspections = servers.map(({ folder }) =>
+    promisify(inspectGroups)(folder).catch(throwAsCliError),
+  );
   const numbers = (await Promise.all(inspections))
     .flat()
     .map(({ number: groupNumber }) => groupNumber);
@@ -39,7 +41,7 @@ export function planOfGroup(
 
 /**
  * Bootstraps the missing groups, and returns a warning for each group with lost data. A group
- * without a majority does not prevent the others from starting. Rejects with a {@link Refusal}.
+ * without a majority does not prevent the others from starting. Rejects with a {@link CliError}.
  */
 export async function bootstrapGroups(
   plan: ClusterPlan,
@@ -63,7 +65,7 @@ export async function bootstrapGroups(
 
 /** Returns whether the server was bootstrapped but never ran, as after an interrupted bootstrap. */
 async function hasNeverRun({ folder }: PlannedServer): Promise<boolean> {
-  const survey = await promisify(surveyFolder)(nodeDisk(folder)).catch(refuse);
+  const survey = await promisify(surveyFolder)(nodeDisk(folder)).catch(throwAsCliError);
   return survey?.last.index === 1 && survey.currentTerm === 1;
 }
 
@@ -76,5 +78,5 @@ export function resolveGroupCount(existing: number, requested: number | undefine
   const remedy =
     'to have fewer, start all of them, move the keys of the last one to the others with ' +
     `"raftchart shards remove", and then remove its folders, groups/${existing}`;
-  throw new Refusal(`this cluster has ${existing} groups, not ${requested}; ${remedy}`);
+  throw new CliError(`this cluster has ${existing} groups, not ${requested}; ${remedy}`);
 }

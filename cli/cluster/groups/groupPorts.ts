@@ -3,7 +3,7 @@ import type { Address } from '../../../actors/transport/address.js';
 import { parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { addressText } from '../../optionValues.js';
-import { Refusal } from '../../refusal.js';
+import { CliError } from '../../refusal.js';
 
 /**
  * Distance between the ports of consecutive groups. The up to nine servers of `start` use the ports
@@ -18,12 +18,12 @@ export function groupPort(port: number, groupNumber: number): number {
   return port + (groupNumber - 1) * groupPortOffset;
 }
 
-/** Returns a server's address in a group. Throws a {@link Refusal} if the port is out of range. */
+/** Returns a server's address in a group. Throws a {@link CliError} if the port is out of range. */
 export function groupAddress(address: Address, groupNumber: number): Address {
   const port = groupPort(address.port, groupNumber);
   if (port <= portMax) return { ...address, port };
   const reason = `port ${port} would be above ${portMax}`;
-  throw new Refusal(`${addressText(address)} leaves no room for group ${groupNumber}: ${reason}`);
+  throw new CliError(`${addressText(address)} leaves no room for group ${groupNumber}: ${reason}`);
 }
 
 /** Applies {@link groupAddress} to all servers. */
@@ -38,7 +38,7 @@ export function groupAddresses(
   return Object.fromEntries(entries);
 }
 
-/** Throws a {@link Refusal} if two servers would have the same address in any groups. */
+/** Throws a {@link CliError} if two servers would have the same address in any groups. */
 export function assertNoPortCollisions(
   servers: Readonly<Record<ServerId, string>>,
   groups: number,
@@ -50,7 +50,7 @@ export function assertNoPortCollisions(
       ownerByAddress.set(address, id);
       if (owner === undefined || owner === id) continue;
       const reason = `each additional group uses a port ${groupPortOffset} above the previous one`;
-      throw new Refusal(`${address} would be the address of ${owner} and ${id}: ${reason}`);
+      throw new CliError(`${address} would be the address of ${owner} and ${id}: ${reason}`);
     }
   }
 }

@@ -18,9 +18,9 @@ import { slotCodec } from '../../../services/kv/store/slots.js';
 import type { ShardConfiguration } from '../../../services/shards/shardConfiguration.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import { addressText } from '../../optionValues.js';
-import { Refusal, refuse } from '../../refusal.js';
+import { CliError, throwAsCliError } from '../../refusal.js';
 import { groupAddress, groupAddresses } from '../groups/groupPorts.js';
-import { type ProtectionOptions, tlsPathsOf, tokenIn } from '../protection.js';
+import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../protection.js';
 
 export interface JoinClusterOptions extends ProtectionOptions {
   readonly id: ServerId;
@@ -38,7 +38,7 @@ const retryDelayMs = 50;
 
 /**
  * Initializes an empty folder, including the additional groups that the same processes host.
- * Rejects with a {@link Refusal}, without changing anything, if the server cannot join.
+ * Rejects with a {@link CliError}, without changing anything, if the server cannot join.
  */
 export async function prepareJoin(options: JoinClusterOptions): Promise<void> {
   const { report, plan } = await fetchMembership(options);
@@ -54,11 +54,13 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<void> {
   const allGroups = [options, ...otherGroups];
   for (const [i, groupOptions] of allGroups.entries()) {
     const error = validateJoin(reports[i]!, groupOptions);
-    if (error !== undefined) throw new Refusal(error);
+    if (error !== undefined) throw new CliError(error);
   }
   // The first group is written last, so its presence implies that the others are complete.
   for (const { id, cluster, data } of allGroups.toReversed()) {
-    await joinServer({ id, cluster, store: walStore({ disk: nodeDisk(data) }) }).catch(refuse);
+    await joinServer({ id, cluster, store: walStore({ disk: nodeDisk(data) }) }).catch(
+      throwAsCliError,
+    );
   }
 }
 
@@ -129,7 +131,8 @@ const emptyBytes = new Uint8Array();
 function openClientPort(options: JoinClusterOptions): TcpClientPort {
   const { cluster, join: servers, password, plainTextBeyondLoopback } = options;
   const tls = tlsPathsOf(options);
-  const token = tokenIn(options.clientTokenFile) ?? (tls === undefined ? password : undefined);
+  const token =
+    readTokenFile(options.clientTokenFile) ?? (tls === undefined ? password : undefined);
   try {
     return tcpClientPort({
       servers: servers.map(addressText),
@@ -139,7 +142,7 @@ function openClientPort(options: JoinClusterOptions): TcpClientPort {
       ...(plainTextBeyondLoopback === undefined ? {} : { plainTextBeyondLoopback }),
     });
   } catch (error) {
-    return refuse(error);
+    return throwAsCliError(error);
   }
 }
 
@@ -158,7 +161,7 @@ function requestWithRetry(
       clearTimeout(timer);
       const reasons = [...errorByPeer].map(([peer, reason]) => `${peer}: ${reason}`).join('; ');
       const timeoutText = `no response from ${addresses.map(addressText).join(', ')}`;
-      reject(new Refusal(`cannot reach any server of --join: ${reasons || timeoutText}`));
+      reject(new CliError(`cannot reach any server of --join: ${reasons || timeoutText}`));
     };
     const timer = setTimeout(fail, responseTimeoutMs);
     port.notices$.subscribe((notice) => {
@@ -176,7 +179,7 @@ function requestWithRetry(
         }
         clearTimeout(timer);
         if (response.type === 'done') resolve(response.bytes);
-        else reject(new Refusal(response.type === 'threw' ? response.message : response.reason));
+        else reject(new CliError(response.type === 'threw' ? response.message : response.reason));
       });
     };
     send();

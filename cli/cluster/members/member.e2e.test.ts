@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import { eventually } from '../../../properties/support/eventually.js';
-import { type CommandRun, Workplace } from '../../commandRun.fixture.js';
+import { type CommandRun, TempWorkspace } from '../../commandRun.fixture.js';
 import { freePorts } from '../../freePorts.js';
 import { addressesValue } from '../../optionValues.js';
 import { outputOf } from '../inProcess.fixture.js';
@@ -14,13 +14,13 @@ import { changeMembers, listMembers } from './member.js';
 
 const loopback = '127.0.0.1';
 
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let cluster: ServeCluster;
 /** The Raft and Redis ports of s4, and a port on which nothing listens. */
 let ports: readonly [raft: number, redis: number, unused: number];
 
 beforeAll(async () => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
   cluster = await ServeCluster.create(workspace, 3);
   for (const server of cluster.servers) cluster.serve(server);
   await cluster.leader();

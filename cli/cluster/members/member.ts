@@ -4,7 +4,7 @@
  */
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import { repeatUntilAborted } from '../../polling.js';
-import { Refusal } from '../../refusal.js';
+import { CliError } from '../../refusal.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import { changeForGroup, type GroupOptions, selectGroups } from '../groups/selectGroups.js';
@@ -27,7 +27,7 @@ const pollIntervalMs = 200;
 /** The CLI's exit code for an operation that neither succeeded nor failed. */
 const undecidedExitCode = 3;
 
-/** Prints the members, and what a change in progress waits for. Rejects with a {@link Refusal}. */
+/** Prints the members, and what a change in progress waits for. Rejects with a {@link CliError}. */
 export async function listMembers(options: MemberOptions): Promise<void> {
   const views = new Map<string | undefined, MembersView>();
   for (const group of await selectGroups(options)) {
@@ -44,8 +44,8 @@ export async function listMembers(options: MemberOptions): Promise<void> {
 
 /**
  * Starts a change unless it is already in progress or done, and waits for it, in each selected
- * group in turn. Rejects with a {@link Refusal} if the change is invalid or a signal interrupts the
- * wait.
+ * group in turn. Rejects with a {@link CliError} if the change is invalid or a signal interrupts
+ * the wait.
  */
 export async function changeMembers(change: MembersChange, options: MemberOptions): Promise<void> {
   const stopSignals = new StopSignals();
@@ -60,7 +60,7 @@ export async function changeMembers(change: MembersChange, options: MemberOption
     }
     if (options.json === true) printDocument(views);
   } finally {
-    stopSignals.forget();
+    stopSignals.dispose();
   }
 }
 
@@ -83,7 +83,7 @@ async function changeGroup(
   const index = isRequested ? before.index : await startChange(change, before, options);
   const after = await waitUntilSettled(index, options, signal);
   if (!reflectsChange(after, change))
-    throw new Refusal(`the change was reverted: ${describeMembers(after)}`);
+    throw new CliError(`the change was reverted: ${describeMembers(after)}`);
   const outcome = isRequested && isSettled(before) ? 'already done' : 'done';
   const parts = [name || [], outcome, describeMembers(after)].flat();
   if (options.json !== true) console.log(parts.join(': '));
@@ -126,7 +126,7 @@ async function startChange(
   ];
   const [reply] = await sendRedisCommands(from, [command], password);
   if (reply!.type === 'text') return Number(reply!.text);
-  throw new Refusal(
+  throw new CliError(
     reply!.type === 'error' ? reply!.text.replace(/^ERR /u, '') : 'unexpected reply',
   );
 }
@@ -153,7 +153,7 @@ async function waitUntilSettled(
   );
   if (finalView !== undefined) return finalView;
   const advice = 'see "raftchart member list", or repeat the command to wait for it';
-  throw new Refusal(`the change continues in the background; ${advice}`, {
+  throw new CliError(`the change continues in the background; ${advice}`, {
     exitCode: undecidedExitCode,
   });
 }

@@ -8,7 +8,7 @@ import type { Address } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { KvReport } from '../../../services/kv/kvReport.js';
 import { addressText } from '../../optionValues.js';
-import { Refusal } from '../../refusal.js';
+import { CliError } from '../../refusal.js';
 import type { GroupOptions } from '../groups/selectGroups.js';
 import type { RedisReply } from '../redisClient.js';
 import { assertNoError, sendRedisCommands } from '../redisClient.js';
@@ -22,7 +22,7 @@ export interface MembersView extends MembersReport {
 
 const replyTimeoutMs = 2_000;
 
-/** Queries all servers. Rejects with a {@link Refusal} if none responds. */
+/** Queries all servers. Rejects with a {@link CliError} if none responds. */
 export async function fetchMembersView(options: GroupOptions): Promise<MembersView> {
   const { connect } = options;
   const results = await Promise.allSettled(
@@ -54,7 +54,9 @@ async function fetchViewFrom(
   const [members, status] = await sendRedisCommands(from, commands, password, replyTimeoutMs);
   if (members!.type === 'error' && /unknown (?:sub)?command/u.test(members!.text)) {
     const serverLabel = `the server at ${addressText(from)}`;
-    throw new Refusal(`${serverLabel} runs a release without membership changes; upgrade it first`);
+    throw new CliError(
+      `${serverLabel} runs a release without membership changes; upgrade it first`,
+    );
   }
   assertNoError(from, members!);
   const { followers } = parseJsonReply(status!) as KvReport;

@@ -4,17 +4,17 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { foundKvServer, groupFolder } from '../../../services/kv/nodeKvFolder.js';
-import { Workplace } from '../../commandRun.fixture.js';
-import { Refusal } from '../../refusal.js';
+import { TempWorkspace } from '../../commandRun.fixture.js';
+import { CliError } from '../../refusal.js';
 import { type RecoverOptions, recover } from './recover.js';
 
 const servers = { s1: 'h:1', s2: 'h:2', s3: 'h:3' };
 
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let folder: string;
 
 beforeEach(async () => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
   folder = path.join(workspace.folder, 's1');
   await promisify(foundKvServer)({ id: 's1', cluster: 'north', servers, folder });
 });
@@ -27,7 +27,7 @@ async function runRecover(options: Partial<RecoverOptions> = {}) {
   const log = vi.spyOn(console, 'log').mockImplementation((line: string) => void lines.push(line));
   try {
     const refusal = await recover({ data: folder, ...options }).catch((error: Error) => error);
-    if (refusal !== undefined) expect(refusal).toBeInstanceOf(Refusal);
+    if (refusal !== undefined) expect(refusal).toBeInstanceOf(CliError);
     return { text: lines.join('\n'), refusal: refusal?.message };
   } finally {
     log.mockRestore();

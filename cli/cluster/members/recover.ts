@@ -6,13 +6,17 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { isAlone, objectionToRecovery, recoverAlone } from '../../../actors/membership/recovery.js';
-import { type Survey, surveyFolder } from '../../../actors/membership/survey.js';
+import {
+  isSoleMember,
+  recoverAsSoleMember,
+  validateRecovery,
+} from '../../../actors/membership/recovery.js';
+import { type FolderSurvey, surveyFolder } from '../../../actors/membership/survey.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
 import { serversOf } from '../../../machines/configuration.js';
 import { inspectGroups } from '../../../services/kv/nodeKvFolder.js';
-import { Refusal, refuse } from '../../refusal.js';
+import { CliError, throwAsCliError } from '../../refusal.js';
 import { wrapText } from '../../terminal/wrapText.js';
 import { folderContent } from '../bootstrapCluster.js';
 
@@ -27,10 +31,10 @@ export interface RecoverOptions {
 
 /**
  * Prints the folder's state, the possible loss and the action taken, for each group in the folder.
- * Rejects with a {@link Refusal}.
+ * Rejects with a {@link CliError}.
  */
 export async function recover({ data, acceptLoss = false, json }: RecoverOptions): Promise<void> {
-  const groups = await promisify(inspectGroups)(data).catch(refuse);
+  const groups = await promisify(inspectGroups)(data).catch(throwAsCliError);
   const folders = [data, ...groups.map(({ folder }) => folder)];
   const surveys: SurveyedFolder[] = [];
   for (const folder of folders) {
@@ -40,7 +44,7 @@ export async function recover({ data, acceptLoss = false, json }: RecoverOptions
       writtenMs: await lastWrittenMs(folder),
     });
   }
-  const isDone = acceptLoss || surveys.every(({ survey }) => isAlone(survey));
+  const isDone = acceptLoss || surveys.every(({ survey }) => isSoleMember(survey));
   for (const group of surveys)
     await recoverGroup(group, acceptLoss, json === true ? () => {} : printLines);
   if (json === true) {
@@ -48,7 +52,7 @@ export async function recover({ data, acceptLoss = false, json }: RecoverOptions
     console.log(JSON.stringify(others.length === 0 ? first : { ...first, groups: others }));
   }
   if (isDone) return;
-  throw new Refusal('nothing was changed; to do it, repeat the command with --accept-loss');
+  throw new CliError('nothing was changed; to do it, repeat the command with --accept-loss');
 }
 
 function printLines(lines: readonly string[]): void {
@@ -62,27 +66,29 @@ async function recoverGroup(
 ): Promise<void> {
   const { folder, survey } = surveyed;
   print(surveyLines(surveyed));
-  if (!isAlone(survey)) {
+  if (!isSoleMember(survey)) {
     print(lossLines(surveyed));
     if (!acceptLoss) return print(adviceLines(surveyed));
-    await promisify(recoverAlone)(walStore({ disk: nodeDisk(folder) }), survey).catch(refuse);
+    await promisify(recoverAsSoleMember)(walStore({ disk: nodeDisk(folder) }), survey).catch(
+      throwAsCliError,
+    );
   }
   print(nextStepLines(surveyed));
 }
 
-async function surveyRecoverable(folder: string): Promise<Survey> {
+async function surveyRecoverable(folder: string): Promise<FolderSurvey> {
   // Checked first, because the survey would create a missing folder.
   const content = await folderContent(folder);
   const survey =
     content.type === 'empty'
       ? undefined
-      : await promisify(surveyFolder)(nodeDisk(folder)).catch(refuse);
+      : await promisify(surveyFolder)(nodeDisk(folder)).catch(throwAsCliError);
   if (survey === undefined) {
-    throw new Refusal(`${folder} holds no server; name the folder of a surviving one with --data`);
+    throw new CliError(`${folder} holds no server; name the folder of a surviving one with --data`);
   }
-  const rejection = objectionToRecovery(survey);
+  const rejection = validateRecovery(survey);
   if (rejection === undefined) return survey;
-  throw new Refusal(`${rejection}; recover the cluster from the folder of a member`);
+  throw new CliError(`${rejection}; recover the cluster from the folder of a member`);
 }
 
 /** Returns the latest modification time of the log and snapshot files. */
@@ -95,7 +101,7 @@ async function lastWrittenMs(folder: string): Promise<number> {
 /** A folder, its survey, and its last modification time in ms since the Unix epoch. */
 export interface SurveyedFolder {
   readonly folder: string;
-  readonly survey: Survey;
+  readonly survey: FolderSurvey;
   readonly writtenMs: number;
 }
 
@@ -186,7 +192,7 @@ function recoveryDocument(surveyed: SurveyedFolder, isAlone: boolean): object {
   };
 }
 
-function otherMembersText({ identity, configuration }: Survey): string {
+function otherMembersText({ identity, configuration }: FolderSurvey): string {
   const others = serversOf(configuration).filter((id) => id !== identity.serverId);
   return others.join(others.length === 2 ? ' and ' : ', ');
 }

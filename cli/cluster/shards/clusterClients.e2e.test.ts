@@ -4,18 +4,18 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
 import { clusterClientsContract } from '../../../services/kv/groups/clusterClients.contract.js';
-import { Workplace } from '../../commandRun.fixture.js';
+import { TempWorkspace } from '../../commandRun.fixture.js';
 import { freeBasePort } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { groupPortOffset } from '../groups/groupPorts.js';
 
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let ports: readonly number[];
 let adminClient: Redis;
 let isStopped = false;
 
 beforeAll(async () => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
   const raftOffsets = [0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset);
   const port = await freeBasePort(
     [0, 1, 2].flatMap((i) => [i, ...raftOffsets.map((offset) => i + offset)]),

@@ -3,19 +3,19 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../../../properties/support/eventually.js';
 import type { ShardsReport } from '../../../services/kv/hosting/shardsReport.js';
-import { type CommandRun, Workplace } from '../../commandRun.fixture.js';
+import { type CommandRun, TempWorkspace } from '../../commandRun.fixture.js';
 import { freeBasePort, freePorts } from '../../freePorts.js';
 import { raftPortOffset } from '../../optionValues.js';
 import { groupPortOffset } from '../groups/groupPorts.js';
 import { type CommandResult, runInProcess } from '../inProcess.fixture.js';
 
-let workspace: Workplace;
+let workspace: TempWorkspace;
 let port: number;
 let client: Redis;
 let run: CommandRun;
 
 beforeAll(async () => {
-  workspace = new Workplace();
+  workspace = new TempWorkspace();
   const raftOffsets = [0, 1, 2].map((number) => raftPortOffset + number * groupPortOffset);
   // Reserves ports for a fourth server, which joins later.
   port = await freeBasePort(

@@ -8,7 +8,7 @@ import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js'
 import type { Shards } from '../../../services/shards/shardRanges.js';
 import { addressText } from '../../optionValues.js';
 import { repeatUntilAborted } from '../../polling.js';
-import { Refusal } from '../../refusal.js';
+import { CliError } from '../../refusal.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import { assertNoError, sendRedisCommands } from '../redisClient.js';
@@ -24,14 +24,14 @@ const pollIntervalMs = 200;
 /** The CLI's exit code for an operation that neither succeeded nor failed. */
 const undecidedExitCode = 3;
 
-/** Prints the groups and the moves in progress. Rejects with a {@link Refusal}. */
+/** Prints the groups and the moves in progress. Rejects with a {@link CliError}. */
 export async function showShards(options: ShardsOptions): Promise<void> {
   printView(await fetchShardsView(options), options);
 }
 
 /**
  * Changes the plan unless it already reflects `event`, and waits until all slots have moved.
- * Rejects with a {@link Refusal} if the change is invalid or a signal interrupts the wait.
+ * Rejects with a {@link CliError} if the change is invalid or a signal interrupts the wait.
  */
 export async function changeShards(event: ShardsEvent, options: ShardsOptions): Promise<void> {
   const stopSignals = new StopSignals();
@@ -39,12 +39,12 @@ export async function changeShards(event: ShardsEvent, options: ShardsOptions): 
     const before = await fetchShardsView(options);
     const isRequested = isPlanned(before, event);
     if (isRequested && event.type === 'move' && hasArrived(before, event)) {
-      throw new Refusal(`${slotsText(event)} in ${event.group} already`);
+      throw new CliError(`${slotsText(event)} in ${event.group} already`);
     }
     const plan = isRequested ? before.plan : await changePlan(event, before, options);
     printView(await waitUntilSettled(plan, options, stopSignals.signal), options);
   } finally {
-    stopSignals.forget();
+    stopSignals.dispose();
   }
 }
 
@@ -116,7 +116,7 @@ async function waitUntilSettled(
   );
   if (finalView !== undefined) return finalView;
   const advice = 'see "raftchart shards status", or repeat the command to wait for it';
-  throw new Refusal(`the slots keep moving in the background; ${advice}`, {
+  throw new CliError(`the slots keep moving in the background; ${advice}`, {
     exitCode: undecidedExitCode,
   });
 }
@@ -130,7 +130,7 @@ export interface ShardsView extends ShardsReport {
 const replyTimeoutMs = 10_000;
 
 /**
- * Queries the processes in turn until one responds. Rejects with a {@link Refusal} if none does.
+ * Queries the processes in turn until one responds. Rejects with a {@link CliError} if none does.
  */
 async function fetchShardsView({ connect, password }: ServersOptions): Promise<ShardsView> {
   let firstError: unknown;
@@ -145,7 +145,7 @@ async function fetchShardsView({ connect, password }: ServersOptions): Promise<S
   throw firstError;
 }
 
-/** Submits a change, and returns the new plan's number. Rejects with a {@link Refusal}. */
+/** Submits a change, and returns the new plan's number. Rejects with a {@link CliError}. */
 async function changePlan(
   event: ShardsEvent,
   { from }: ShardsView,
@@ -164,9 +164,9 @@ async function requestJson(
   const [reply] = await sendRedisCommands(from, [command], password, replyTimeoutMs);
   if (reply!.type === 'error' && /unknown (?:sub)?command/u.test(reply!.text)) {
     const serverLabel = `the server at ${addressText(from)}`;
-    throw new Refusal(`${serverLabel} runs a release without sharding; upgrade it first`);
+    throw new CliError(`${serverLabel} runs a release without sharding; upgrade it first`);
   }
-  if (reply!.type === 'error') throw new Refusal(reply!.text.replace(/^ERR /u, ''));
+  if (reply!.type === 'error') throw new CliError(reply!.text.replace(/^ERR /u, ''));
   assertNoError(from, reply!);
   return JSON.parse(reply!.type === 'bytes' ? new TextDecoder().decode(reply!.bytes) : '{}');
 }

@@ -5,7 +5,7 @@
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { ClientHappening, CommandName, Law, Watch } from '../../../sim/law.js';
+import type { CommandId, Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 
 export const definiteOutcomes: Law = {
   name: 'Definite Outcomes',
@@ -41,7 +41,7 @@ class DefiniteOutcomesWatch implements Watch {
       : undefined;
   }
 
-  client(event: ClientHappening): string | undefined {
+  client(event: ObservedClientEvent): string | undefined {
     if (event.type === 'moved') {
       this.sometimes['a client moved']++;
       return undefined;
@@ -76,7 +76,7 @@ class DefiniteOutcomesWatch implements Watch {
   }
 }
 
-function commandKey(name: CommandName): string {
+function commandKey(name: CommandId): string {
   return 'sessionId' in name
     ? `session ${name.sessionId} ${name.sequence}`
     : `${name.index} ${name.term}`;

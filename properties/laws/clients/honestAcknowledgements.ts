@@ -5,7 +5,7 @@
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { ClientHappening, Law, Watch } from '../../../sim/law.js';
+import type { Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 
 export const honestAcknowledgements: Law = {
   name: 'Honest Acknowledgements',
@@ -27,7 +27,7 @@ class HonestAcknowledgementsWatch implements Watch {
     this.#firstUnacknowledged.set(sessionId, firstUnacknowledged);
   }
 
-  client(event: ClientHappening): string | undefined {
+  client(event: ObservedClientEvent): string | undefined {
     if (event.type !== 'settled') return undefined;
     for (const name of event.names) {
       if (!('sessionId' in name)) continue;

@@ -2,10 +2,10 @@
  * Every later leader has every acknowledged entry. This follows from Leader Completeness if only
  * committed entries are acknowledged, but this check relies only on the responses to clients.
  */
-import type { Applied, Step } from '../../../actors/serverActor.js';
+import type { Applied, ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { roleOf } from '../../../machines/server.js';
-import type { ClientHappening, Law, Watch } from '../../../sim/law.js';
+import type { Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 
 export const nothingAcknowledgedIsLost: Law = {
   name: 'Nothing Acknowledged Is Lost',
@@ -29,13 +29,13 @@ class NothingAcknowledgedIsLostWatch implements Watch {
     this.#terms[index] ??= term;
   }
 
-  client(event: ClientHappening): undefined {
+  client(event: ObservedClientEvent): undefined {
     if (event.type !== 'settled' || event.outcome !== 'done') return;
     const { index = 0 } = event;
     if (index > this.#acknowledged.index) this.#acknowledged = { index, since: this.#newestTerm };
   }
 
-  step(server: ServerId, { before, after }: Step): string | undefined {
+  step(server: ServerId, { before, after }: ServerStep): string | undefined {
     const { currentTerm, log } = after.context;
     this.#newestTerm = Math.max(this.#newestTerm, currentTerm);
     if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;

@@ -5,7 +5,7 @@
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { ClientHappening, CommandName, Law, Watch } from '../../../sim/law.js';
+import type { CommandId, Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 
 export const oncePerRequest: Law = {
   name: 'Once Per Request',
@@ -38,7 +38,7 @@ class OncePerRequestWatch implements Watch {
     return this.#recordExecution(name);
   }
 
-  client(event: ClientHappening): string | undefined {
+  client(event: ObservedClientEvent): string | undefined {
     if (event.type !== 'settled' || event.names.length < 2) return undefined;
     const request = this.#requestCount++;
     for (const commandName of event.names) {
@@ -61,7 +61,7 @@ class OncePerRequestWatch implements Watch {
   }
 }
 
-function describeCommand(name: CommandName): string {
+function describeCommand(name: CommandId): string {
   return 'sessionId' in name
     ? `command ${name.sequence} of session ${name.sessionId}`
     : `entry ${name.index} of term ${name.term}`;

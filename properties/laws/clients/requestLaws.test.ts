@@ -1,7 +1,7 @@
 /** Tests of the invariants on request ids: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../machines/entry.js';
-import type { ClientHappening, CommandName, Law, Watch } from '../../../sim/law.js';
+import type { CommandId, Law, ObservedClientEvent, Watch } from '../../../sim/law.js';
 import { entry } from '../../support/script.js';
 import { honestAcknowledgements } from './honestAcknowledgements.js';
 import { oncePerRequest } from './oncePerRequest.js';
@@ -22,11 +22,11 @@ function command(index: number, sequence: number, firstUnacknowledged = 1): Entr
   return { ...entry(index, 1), sessionId: 2, sequence, firstUnacknowledged };
 }
 
-function settled(...names: CommandName[]): ClientHappening {
+function settled(...names: CommandId[]): ObservedClientEvent {
   return { type: 'settled', client: 7, outcome: 'done', names, index: 5 };
 }
 
-function name(sequence: number): CommandName {
+function name(sequence: number): CommandId {
   return { sessionId: 2, sequence };
 }
 

@@ -1,6 +1,6 @@
 /** Tests of the durability invariants: each must detect a run that violates it. */
 import { describe, expect, it } from 'vitest';
-import { unfounded } from '../../../actors/store/wal/walFolder.js';
+import { emptyRecovered } from '../../../actors/store/wal/walFolder.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Leadership } from '../../../machines/leadership.js';
 import { entriesAfter, logBase } from '../../support/script.js';
@@ -243,7 +243,7 @@ describe('Whole Recovery', () => {
   it('also checks a copy of the folder whenever a segment is created or deleted', () => {
     const copied = (terms: readonly number[], votedFor = 'b') => {
       const entries = entriesAfter(0, terms);
-      const recovered = { ...unfounded, currentTerm: 2, votedFor, entries };
+      const recovered = { ...emptyRecovered, currentTerm: 2, votedFor, entries };
       return runWithWrites().watch.folderCopied!('a', recovered);
     };
     expect(copied([2, 2])).toBeUndefined();
@@ -251,7 +251,7 @@ describe('Whole Recovery', () => {
     expect(copied([2])).toContain('a had saved term 2 and the log up to 2');
     expect(copied([2, 2], 'c')).toContain('never wrote');
     const { watch } = new ScriptedDiskRun(wholeRecovery);
-    expect(watch.folderCopied!('a', unfounded)).toBeUndefined();
+    expect(watch.folderCopied!('a', emptyRecovered)).toBeUndefined();
   });
 
   it('exempts a replaced folder, and counts torn batches', () => {

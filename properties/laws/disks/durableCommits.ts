@@ -3,7 +3,7 @@
  * the moment that the leader commits it. If the leader counted copies that are only in memory, a
  * power failure could lose the entry.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { isQuorum } from '../../../machines/quorum.js';
 import type { Law, Watch } from '../../../sim/law.js';
@@ -29,7 +29,7 @@ class DurableCommitsWatch implements Watch {
   /** Servers from whose disks a fault has removed data. */
   readonly #damagedServers = new Set<ServerId>();
 
-  started(server: ServerId, step: Step): string | undefined {
+  started(server: ServerId, step: ServerStep): string | undefined {
     const before = this.#disks.started(server, step);
     const { lastIndex } = step.after.context.log;
     if (before === undefined || lastIndex >= before.lastIndex) return undefined;
@@ -41,7 +41,7 @@ class DurableCommitsWatch implements Watch {
     this.#damagedServers.add(server);
   }
 
-  step(server: ServerId, step: Step): string | undefined {
+  step(server: ServerId, step: ServerStep): string | undefined {
     for (const { entries, base } of this.#disks.step(server, step)) {
       const first = base !== undefined ? base.index + 1 : entries[0]?.index;
       if (first === undefined || first >= this.#terms.length) continue;
@@ -55,7 +55,7 @@ class DurableCommitsWatch implements Watch {
     return this.#onCommit(server, step);
   }
 
-  #onCommit(server: ServerId, { after }: Step): string | undefined {
+  #onCommit(server: ServerId, { after }: ServerStep): string | undefined {
     const { commitIndex, log, configuration } = after.context;
     // A deposed leader may commit late, after a newer configuration has gone further.
     if (commitIndex >= this.#terms.length) this.#voters = voterSetsOf(configuration);

@@ -3,7 +3,7 @@
  * durable, and a restart reveals the real content. The durability invariants use this model instead
  * of trusting the servers' own state.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { Persist } from '../../../machines/effects.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -101,7 +101,7 @@ export class DurableDisks {
   }
 
   /** Records a server's start. Returns the model of its disk before the restart, if known. */
-  started(server: ServerId, { after }: Step): DurableDisk | undefined {
+  started(server: ServerId, { after }: ServerStep): DurableDisk | undefined {
     const before = this.#damagedServers.delete(server) ? undefined : this.#disks.get(server);
     this.#disks.set(server, DurableDisk.recovered(after.context));
     return before;
@@ -113,7 +113,7 @@ export class DurableDisks {
   }
 
   /** Records the writes of a step. Returns the writes that the step reports as durable. */
-  step(server: ServerId, { event, before, after, effects }: Step): readonly Persist[] {
+  step(server: ServerId, { event, before, after, effects }: ServerStep): readonly Persist[] {
     if (after.context.writeNumber !== before!.context.writeNumber) {
       const { pending } = this.#diskOf(server, before!.context);
       for (const effect of effects) if (effect.type === 'persist') pending.push(effect);

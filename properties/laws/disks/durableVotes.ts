@@ -3,7 +3,7 @@
  * is "updated on stable storage before responding"). If a crash could undo a vote, a server could
  * vote twice and two leaders could be elected in one term.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { isQuorum } from '../../../machines/quorum.js';
 import type { Law, Watch } from '../../../sim/law.js';
@@ -25,7 +25,7 @@ class DurableVotesWatch implements Watch {
   /** Servers that may have lost their saved votes. */
   readonly #damagedServers = new Set<ServerId>();
 
-  started(server: ServerId, step: Step): string | undefined {
+  started(server: ServerId, step: ServerStep): string | undefined {
     this.#disks.started(server, step);
     const { currentTerm, votedFor } = step.after.context;
     return this.#recordVote(server, currentTerm, votedFor);
@@ -36,7 +36,7 @@ class DurableVotesWatch implements Watch {
     this.#damagedServers.add(server);
   }
 
-  step(server: ServerId, step: Step): string | undefined {
+  step(server: ServerId, step: ServerStep): string | undefined {
     for (const { currentTerm, votedFor } of this.#disks.step(server, step)) {
       const violation = this.#recordVote(server, currentTerm, votedFor);
       if (violation !== undefined) return violation;
@@ -76,6 +76,6 @@ class DurableVotesWatch implements Watch {
 }
 
 /** Whether the step counts real votes rather than pre-votes (thesis §9.6). */
-function countsRealVotes({ event }: Step): boolean {
+function countsRealVotes({ event }: ServerStep): boolean {
   return event?.type === 'RequestVoteResponse' || event?.type === 'persisted';
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Leadership } from '../../../machines/leadership.js';
 import type { Progress } from '../../../machines/progress.js';
-import { unknownProgress } from '../../../machines/progress.js';
+import { initialProgress } from '../../../machines/progress.js';
 import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
 import { trueProgress } from './trueProgress.js';
 
@@ -10,7 +10,7 @@ function leaderState(
   durableIndex: number,
   followerProgress: Partial<Progress>,
 ): Partial<{ leadership: Leadership }> {
-  const progress = { b: { ...unknownProgress(4, 0), ...followerProgress } };
+  const progress = { b: { ...initialProgress(4, 0), ...followerProgress } };
   return { leadership: { durableIndex, noOpWrite: 1, progress } as unknown as Leadership };
 }
 

@@ -3,7 +3,7 @@
  * `matchIndex`, which never decreases and stays below `nextIndex` (Figure 2, volatile state on
  * leaders). The leader counts exactly those of its own entries that are on its disk.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Leadership } from '../../../machines/leadership.js';
@@ -24,7 +24,7 @@ class TrueProgressWatch implements Watch {
   /** Servers from whose disks a fault has removed data. */
   readonly #damagedServers = new Set<ServerId>();
 
-  started(server: ServerId, step: Step): undefined {
+  started(server: ServerId, step: ServerStep): undefined {
     this.#disks.started(server, step);
   }
 
@@ -33,7 +33,7 @@ class TrueProgressWatch implements Watch {
     this.#damagedServers.add(server);
   }
 
-  step(server: ServerId, step: Step): string | undefined {
+  step(server: ServerId, step: ServerStep): string | undefined {
     this.#disks.step(server, step);
     const { leadership, currentTerm } = step.after.context;
     const { leadership: previous, currentTerm: wasTerm } = step.before!.context;
@@ -47,7 +47,7 @@ class TrueProgressWatch implements Watch {
 
   #checkOwnEntries(
     server: ServerId,
-    { event, after }: Step,
+    { event, after }: ServerStep,
     leadership: Leadership,
   ): string | undefined {
     const { durableIndex, noOpWrite } = leadership;

@@ -2,7 +2,7 @@
  * Crash consistency: a server recovers a prefix of its writes, and that prefix includes every write
  * that was reported durable. There are no gaps, and nothing appears that was never written.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Recovered } from '../../../actors/store/logStore.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -30,7 +30,7 @@ class WholeRecoveryWatch implements Watch {
   };
   readonly #disks = new DurableDisks();
 
-  started(server: ServerId, step: Step): string | undefined {
+  started(server: ServerId, step: ServerStep): string | undefined {
     const expected = this.#disks.started(server, step);
     if (expected === undefined) return undefined;
     const { pending } = expected;
@@ -44,7 +44,7 @@ class WholeRecoveryWatch implements Watch {
     return undefined;
   }
 
-  step(server: ServerId, step: Step): undefined {
+  step(server: ServerId, step: ServerStep): undefined {
     this.#disks.step(server, step);
   }
 

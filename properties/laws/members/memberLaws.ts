@@ -1,5 +1,5 @@
 /** The invariants of membership changes (§6, thesis §4). */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import { type Configuration, decodeConfiguration } from '../../../machines/configuration.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -25,7 +25,7 @@ class RetiredWatch implements Watch {
   /** The configuration that was checked last. */
   #lastChecked: Configuration | undefined;
 
-  step(server: ServerId, { after }: Step): string | undefined {
+  step(server: ServerId, { after }: ServerStep): string | undefined {
     const { configuration: config, commitIndex } = after.context;
     if (config === this.#lastChecked || config.index <= this.#index || commitIndex < config.index)
       return undefined;
@@ -85,7 +85,7 @@ class OneChangeWatch implements Watch {
     'one server was left': 0,
   };
 
-  step(server: ServerId, { before, after, effects }: Step): string | undefined {
+  step(server: ServerId, { before, after, effects }: ServerStep): string | undefined {
     const { leadership, configuration: previous, commitIndex } = before!.context;
     if (leadership === undefined || after.context.configuration === previous) return undefined;
     for (const effect of effects) {

@@ -2,7 +2,7 @@
  * A follower stores the chunks of a snapshot contiguously from offset 0 (§7, Figure 13, steps 2 to
  * 4). Of two snapshots from one leader it keeps the newer, in whatever order they arrive.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { StoreChunk } from '../../../machines/effects.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
@@ -25,7 +25,7 @@ class ChunksInOrderWatch implements Watch {
     this.#partialSnapshots.delete(server);
   }
 
-  step(server: ServerId, { event, before, effects }: Step): string | undefined {
+  step(server: ServerId, { event, before, effects }: ServerStep): string | undefined {
     for (const effect of effects) {
       if (effect.type !== 'storeChunk') continue;
       const installation = before!.context.installation;

@@ -3,7 +3,7 @@
  * (Figure 2, AppendEntries rule 2; §5.4). A follower that mistook a compacted entry for a conflict
  * would make its leader resend from the start.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
@@ -16,7 +16,7 @@ export const committedEntriesMatch: Law = {
 class CommittedEntriesMatchWatch implements Watch {
   readonly sometimes = { 'entries came that follow from a committed one': 0 };
 
-  step(server: ServerId, { event, before, after, effects }: Step): string | undefined {
+  step(server: ServerId, { event, before, after, effects }: ServerStep): string | undefined {
     if (event?.type !== 'AppendEntriesRequest') return undefined;
     const { commitIndex } = before!.context;
     const { prevLogIndex, term } = event;

@@ -2,7 +2,7 @@
  * A server "always uses the latest configuration in its log" (§6), or else that of its snapshot. It
  * never uses an overwritten or older one.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import { type Configuration, decodeConfiguration } from '../../../machines/configuration.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { Persist } from '../../../machines/effects.js';
@@ -22,7 +22,7 @@ class ConfigurationWatch implements Watch {
   /** The committed configurations as text, by index. */
   readonly #committed = new Map<number, string>();
 
-  started(server: ServerId, { after }: Step): string | undefined {
+  started(server: ServerId, { after }: ServerStep): string | undefined {
     const { log } = after.context;
     const indexes: number[] = [];
     for (let index = log.firstIndex; index <= log.lastIndex; index++) {
@@ -32,7 +32,7 @@ class ConfigurationWatch implements Watch {
     return this.#checkLatest(server, after.context, indexes);
   }
 
-  step(server: ServerId, { before, after, effects }: Step): string | undefined {
+  step(server: ServerId, { before, after, effects }: ServerStep): string | undefined {
     const previous = before!.context;
     const current = after.context;
     if (previous.log === current.log && previous.configuration === current.configuration)

@@ -3,7 +3,7 @@
  * rejects; otherwise it would depose a healthy leader. Timeouts are randomized, so that split votes
  * are rare (§5.2).
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { isQuorum } from '../../../machines/quorum.js';
 import { roleOf } from '../../../machines/server.js';
@@ -18,7 +18,7 @@ export const electionTimeouts: Law = {
 class ElectionTimeoutsWatch implements Watch {
   readonly sometimes = { 'a follower waited anew for its leader': 0 };
 
-  step(server: ServerId, { event, after, effects }: Step): string | undefined {
+  step(server: ServerId, { event, after, effects }: ServerStep): string | undefined {
     const { settings, currentTerm, configuration } = after.context;
     const voterSets = configuration.voters;
     const isRandomized =

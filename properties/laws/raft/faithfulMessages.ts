@@ -2,7 +2,7 @@
  * Every message that a server receives was sent to it with the same content. Messages may be
  * delayed, duplicated or lost, but not altered (§5.1). All of Figure 2 assumes this.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerEvent } from '../../../machines/context.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Message } from '../../../machines/messages.js';
@@ -19,7 +19,7 @@ class FaithfulMessagesWatch implements Watch {
   /** All messages sent so far, as text. */
   readonly #sent = new Set<string>();
 
-  step(server: ServerId, { event, effects }: Step): string | undefined {
+  step(server: ServerId, { event, effects }: ServerStep): string | undefined {
     for (const effect of effects) {
       if (effect.type !== 'send' && effect.type !== 'sendChunk') continue;
       this.#sent.add(messageText(effect.message, effect.to));

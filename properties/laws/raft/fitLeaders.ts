@@ -2,7 +2,7 @@
  * A leader whose disk is not working blocks a cluster that could proceed without it. It must try to
  * transfer leadership to a responsive voter (thesis §3.10). The transfer need not succeed.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
@@ -18,7 +18,7 @@ export const fitLeaders: Law = {
 class FitLeadersWatch implements Watch {
   readonly sometimes = { 'a leader with a bad disk was about to hand over': 0 };
 
-  step(server: ServerId, { event, before, after }: Step): string | undefined {
+  step(server: ServerId, { event, before, after }: ServerStep): string | undefined {
     if (event?.type !== 'timer.heartbeat') return undefined;
     const { context } = before!;
     const { leadership, disk, commitIndex } = context;

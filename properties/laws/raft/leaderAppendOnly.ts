@@ -5,7 +5,7 @@
  * O(log length), so each step compares the last entry and a few others in rotation. The whole log
  * is compared when the leader steps down.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Log } from '../../../machines/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
@@ -34,7 +34,7 @@ class LeaderAppendOnlyWatch implements Watch {
     this.#copies.delete(server);
   }
 
-  step(server: ServerId, { before, after }: Step): string | undefined {
+  step(server: ServerId, { before, after }: ServerStep): string | undefined {
     const previous = before!.context;
     const current = after.context;
     const wasLeader = previous.leadership !== undefined;

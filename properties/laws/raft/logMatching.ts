@@ -5,7 +5,7 @@
  * Checked by induction: in every log, an index and a term identify one content and one preceding
  * term.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Log } from '../../../machines/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
@@ -27,12 +27,12 @@ class LogMatchingWatch implements Watch {
   /** The first entry seen for each index and term. */
   readonly #seenEntries: Map<number, SeenEntry>[] = [];
 
-  started(server: ServerId, { after }: Step): string | undefined {
+  started(server: ServerId, { after }: ServerStep): string | undefined {
     const { log } = after.context;
     return this.#checkEntries(server, log, log.slice(log.firstIndex, log.length));
   }
 
-  step(server: ServerId, { before, after, effects }: Step): string | undefined {
+  step(server: ServerId, { before, after, effects }: ServerStep): string | undefined {
     const { log } = after.context;
     const previousLog = before!.context.log;
     if (log === previousLog) return undefined;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import { Log, logStart } from '../../../machines/log.js';
 import { entry } from '../../support/script.js';
 import { logTime } from './logTime.js';
@@ -18,7 +18,7 @@ function checkStep(before: Log, after: Log, event: object = { type: 'AppendEntri
     before: snapshotWith(before),
     after: snapshotWith(after),
     effects: [],
-  } as unknown as Step;
+  } as unknown as ServerStep;
   return { detail: watch.step!('s1', step), sometimes: Object.values(watch.sometimes)[0] };
 }
 

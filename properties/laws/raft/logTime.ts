@@ -2,7 +2,7 @@
  * Log time never decreases, whatever the leaders' wall clocks say. It is the only clock that state
  * machines see.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Law } from '../../../sim/law.js';
 
 /** Number of entries at the end of the log that are checked after each change. */
@@ -15,7 +15,7 @@ export const logTime: Law = {
     const sometimes = { 'a leader whose wall clock was behind kept to log time': 0 };
     return {
       sometimes,
-      step(server, { event, before, after }: Step) {
+      step(server, { event, before, after }: ServerStep) {
         const { log } = after.context;
         if (log === before!.context.log) return undefined;
         if (event?.type === 'ClientRequest' && event.wallMs < before!.context.log.lastStampMs) {

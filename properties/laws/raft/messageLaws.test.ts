@@ -5,7 +5,7 @@ import type { Effect, SetTimer, StoreChunk } from '../../../machines/effects.js'
 import { chunkTaken } from '../../../machines/installation.js';
 import type { Leadership } from '../../../machines/leadership.js';
 import type { AppendEntriesResponse, Message } from '../../../machines/messages.js';
-import { unknownProgress } from '../../../machines/progress.js';
+import { initialProgress } from '../../../machines/progress.js';
 import { entry, logBase } from '../../support/script.js';
 import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
 import { chunksInOrder } from './chunksInOrder.js';
@@ -185,7 +185,7 @@ describe('Fit Leaders', () => {
     contactMs: number,
     noOpIndex = 4,
   ): Pick<ServerContext, 'disk' | 'commitIndex' | 'leadership'> {
-    const progress = { b: unknownProgress(1, contactMs), c: unknownProgress(1, 0) };
+    const progress = { b: initialProgress(1, contactMs), c: initialProgress(1, 0) };
     const leadership = { progress, transfer: undefined, noOpIndex } as unknown as Leadership;
     return { disk, commitIndex: 4, leadership };
   }

@@ -2,7 +2,7 @@
  * `commitIndex` and `lastApplied` only increase (Figure 2). Both are volatile: a restarted server
  * begins at its snapshot, which must be the newest one that it has stored.
  */
-import type { Applied, Step } from '../../../actors/serverActor.js';
+import type { Applied, ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
@@ -33,7 +33,7 @@ class MonotonicIndexesWatch implements Watch {
     this.#snapshotIndexes.delete(server);
   }
 
-  started(server: ServerId, { after }: Step): string | undefined {
+  started(server: ServerId, { after }: ServerStep): string | undefined {
     const { commitIndex, snapshot } = after.context;
     const { index } = snapshot.base;
     this.#indexes.set(server, { committed: commitIndex, applied: index });
@@ -42,7 +42,7 @@ class MonotonicIndexesWatch implements Watch {
     return `${server} had a snapshot of entry ${newestIndex}, and starts from that of ${index}`;
   }
 
-  step(server: ServerId, { before, after, effects }: Step): string | undefined {
+  step(server: ServerId, { before, after, effects }: ServerStep): string | undefined {
     const previousCommit = before!.context.commitIndex;
     const { commitIndex } = after.context;
     if (commitIndex === previousCommit) return undefined;

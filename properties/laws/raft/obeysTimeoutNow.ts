@@ -2,7 +2,7 @@
  * A follower that receives TimeoutNow campaigns immediately, without a pre-vote (thesis §3.10). It
  * ignores a TimeoutNow from an older term.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { roleOf } from '../../../machines/server.js';
@@ -17,7 +17,7 @@ export const obeysTimeoutNow: Law = {
 class TimeoutNowWatch implements Watch {
   readonly sometimes = { 'a follower stood for election at its leader’s word': 0 };
 
-  step(server: ServerId, { event, before, after }: Step): string | undefined {
+  step(server: ServerId, { event, before, after }: ServerStep): string | undefined {
     if (event?.type !== 'TimeoutNowRequest' || roleOf(before!) !== 'follower') return undefined;
     const { currentTerm } = before!.context;
     const isCandidate = after.context.currentTerm > Math.max(currentTerm, event.term);

@@ -5,7 +5,7 @@
  * must cover everything that was committed when the read arrived. The check uses the messages
  * themselves, not the leader's round numbers.
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext, ServerEvent } from '../../../machines/context.js';
 import type { Effect } from '../../../machines/effects.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -64,7 +64,7 @@ class ConfirmedReadsWatch implements Watch {
     this.#leaders.delete(server);
   }
 
-  step(server: ServerId, { event, before, after, effects }: Step): string | undefined {
+  step(server: ServerId, { event, before, after, effects }: ServerStep): string | undefined {
     const { context } = after;
     this.#committed = Math.max(this.#committed, context.commitIndex);
     if (event !== undefined) this.#onMessage(server, event, context);

@@ -4,7 +4,7 @@
  * when they are applied. Each server applies every index once and in order, except those that a
  * snapshot covers.
  */
-import type { Applied, Step } from '../../../actors/serverActor.js';
+import type { Applied, ServerStep } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { sameContent } from './logMatching.js';
@@ -25,7 +25,7 @@ class StateMachineSafetyWatch implements Watch {
   readonly #committed: { readonly entry: Entry; readonly server: ServerId }[] = [];
   readonly #lastApplied = new Map<ServerId, number>();
 
-  started(server: ServerId, { after }: Step): string | undefined {
+  started(server: ServerId, { after }: ServerStep): string | undefined {
     const { base } = after.context.snapshot;
     this.#lastApplied.set(server, base.index);
     if (base.index === 0) return undefined;
@@ -33,7 +33,7 @@ class StateMachineSafetyWatch implements Watch {
     return this.#checkSnapshotTerm(server, base);
   }
 
-  step(server: ServerId, { before, after, effects }: Step): string | undefined {
+  step(server: ServerId, { before, after, effects }: ServerStep): string | undefined {
     const { commitIndex, log, snapshot } = after.context;
     const previousCommit = before!.context.commitIndex;
     for (let index = previousCommit + 1; index <= commitIndex; index++) {

@@ -2,7 +2,7 @@
  * A leader sends TimeoutNow only to a server that has its whole log, and can therefore win the
  * election (thesis §3.10).
  */
-import type { Step } from '../../../actors/serverActor.js';
+import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
@@ -19,7 +19,7 @@ class SuccessorIsReadyWatch implements Watch {
   /** Servers that returned with a different store. They receive no messages from their peers. */
   readonly #replacedServers = new Set<ServerId>();
 
-  started(server: ServerId, { after }: Step): undefined {
+  started(server: ServerId, { after }: ServerStep): undefined {
     if (!this.#replacedServers.has(server)) this.#servers.set(server, after.context);
   }
 
@@ -28,7 +28,7 @@ class SuccessorIsReadyWatch implements Watch {
     if (isAnotherStore) this.#replacedServers.add(server);
   }
 
-  step(server: ServerId, { after, effects }: Step): string | undefined {
+  step(server: ServerId, { after, effects }: ServerStep): string | undefined {
     const { log, currentTerm } = after.context;
     if (!this.#replacedServers.has(server)) this.#servers.set(server, after.context);
     for (const effect of effects) {

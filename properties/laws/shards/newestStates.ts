@@ -15,7 +15,7 @@ export class NewestStates {
   record({ group, index, machine }: AppliedInGroup): boolean {
     const previous = this.#groups.get(group);
     if (previous !== undefined && index <= previous.index) return false;
-    const status = this.#view.heldBy(machine);
+    const status = this.#view.statusOf(machine);
     this.#groups.set(group, { index, status });
     return status !== previous?.status;
   }

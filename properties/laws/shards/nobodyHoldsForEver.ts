@@ -3,7 +3,7 @@ import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { NewestStates } from './newestStates.js';
 import type { ShardView } from './shardView.js';
 
-export function nobodyHoldsForEver(view: ShardView): GroupsLaw {
+export function movesFinish(view: ShardView): GroupsLaw {
   return {
     name: 'Nobody Holds for Ever',
     sentence: 'Once the faults are over, no shard stays in migration.',

@@ -1,7 +1,7 @@
 /** Convergence: once the faults are over, no group keeps shards that its plan assigns elsewhere. */
 
 import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
-import { within } from '../../../services/shards/shardRanges.js';
+import { clipRanges } from '../../../services/shards/shardRanges.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 
@@ -51,7 +51,7 @@ class PlanBecomesTrue implements GroupsWatch {
       if (plan.seeking !== undefined)
         return `${group} is still waiting to learn what other groups own`;
       const foreignRanges = plan.ranges.filter((range) => range.group !== group);
-      const [stray] = owned.flatMap((range) => within(foreignRanges, range));
+      const [stray] = owned.flatMap((range) => clipRanges(foreignRanges, range));
       if (stray === undefined || Object.hasOwn(plan.lost ?? {}, group)) continue;
       const { first, last, group: to } = stray;
       return `shards ${first} to ${last} are in ${group}, but belong in ${to}`;

@@ -6,7 +6,7 @@ import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 export interface ShardView {
   readonly shardCount: number;
   /** Returns the shard status. The object is the same until the status changes. */
-  heldBy(machine: StateMachine<any, any, any, any>): ShardStatus;
+  statusOf(machine: StateMachine<any, any, any, any>): ShardStatus;
   /** Whether the state machine serves `shard` rather than redirecting clients. */
   serves(machine: StateMachine<any, any, any, any>, shard: number): boolean;
 }

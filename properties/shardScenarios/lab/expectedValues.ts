@@ -1,7 +1,7 @@
 /** A scenario's keys and their expected values, with operations that write and verify them. */
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
-import type { Running, Task } from '../../../sim/scenarios/lab/task.js';
+import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
 import type { ShardClerks } from './shardClerks.js';
 import type { ShardLab } from './shardLab.js';
 
@@ -66,7 +66,7 @@ export class ExpectedValues {
   }
 
   /** Starts one clerk per key, which appends until `over.isOver` is set. */
-  startAppending(options: AppendOptions): readonly Running[] {
+  startAppending(options: AppendOptions): readonly TaskHandle[] {
     return this.keys.map((key) => this.#lab.spawn(this.#appending(key, options)));
   }
 

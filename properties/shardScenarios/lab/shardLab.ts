@@ -19,7 +19,7 @@ import { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import type { LabSettings } from '../../../sim/scenarios/lab/labSettings.js';
 import { LabTime } from '../../../sim/scenarios/lab/labTime.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
-import type { Running, Task } from '../../../sim/scenarios/lab/task.js';
+import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
 import type { Simulation } from '../../../sim/simulation.js';
 import { VirtualClock } from '../../../sim/time/virtualClock.js';
 import { groupName } from './groupNames.js';
@@ -146,7 +146,7 @@ export class ShardLab extends LabTime {
   }
 
   /** Waits until no task has finished for `quietMs`, and returns how many have finished. */
-  countFinished(tasks: readonly Running[], quietMs = 2_000): number {
+  countFinished(tasks: readonly TaskHandle[], quietMs = 2_000): number {
     const finishedCount = () => tasks.filter(({ isOver }) => isOver).length;
     for (let count = -1; ; this.sleep(quietMs)) {
       if (finishedCount() === count) return count;

@@ -4,7 +4,7 @@ import type { EntryOutcome } from '../../../actors/outcome.js';
 import type { clientMachine } from '../../../machines/client/client.js';
 import type {
   Call,
-  CallAnswer,
+  CallResponse,
   ClientEffect,
   ClientEvent,
 } from '../../../machines/client/clientContext.js';
@@ -16,7 +16,7 @@ export type ClientPacket = {
   readonly attempt: number;
 } & (
   | { readonly type: 'call'; readonly call: Call }
-  | { readonly type: 'answer'; readonly answer: CallAnswer }
+  | { readonly type: 'answer'; readonly answer: CallResponse }
 );
 
 export interface ClientEnvironment {
@@ -121,7 +121,7 @@ export class GoldenClient {
 }
 
 /** Converts the outcome of an entry to the response that a client receives. */
-export function responseOf(outcome: EntryOutcome): CallAnswer {
+export function responseOf(outcome: EntryOutcome): CallResponse {
   switch (outcome.type) {
     case 'done':
       return { type: 'done', index: outcome.index, bytes: new Uint8Array(0) };

@@ -7,7 +7,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { server as serverMachine } from '../../../machines/server.js';
 import type { Settings } from '../../../machines/settings.js';
 import { configurationEntry, entry, members } from '../script.js';
-import type { Given } from '../stage.js';
+import type { ServerSetup } from '../stage.js';
 import { type ClientPacket, GoldenClient, responseOf } from './goldenClient.js';
 import { GoldenNetwork, type MessageSelection, type Packet } from './goldenNetwork.js';
 import { GoldenServer, type ServerEnvironment, type SharedTime } from './goldenServer.js';
@@ -51,7 +51,7 @@ export class GoldenCluster {
   }
 
   /** Replaces a server with one that starts from this log, term and vote. */
-  setServerState(id: ServerId, setup: Given & { readonly log: readonly number[] }): void {
+  setServerState(id: ServerId, setup: ServerSetup & { readonly log: readonly number[] }): void {
     this.server(id);
     this.servers.set(id, this.#serverOf(id, [...this.servers.keys()], setup));
   }
@@ -150,7 +150,7 @@ export class GoldenCluster {
   #serverOf(
     id: ServerId,
     voters: readonly ServerId[],
-    { log, ...setup }: Given & { readonly log: readonly number[] },
+    { log, ...setup }: ServerSetup & { readonly log: readonly number[] },
   ): GoldenServer {
     const entries = log.map((term, index) => {
       if (index === 0) return configurationEntry(1, term, members(voters));

@@ -6,13 +6,13 @@
 
 import { createMachine } from 'xstate';
 import { Applier } from '../../../actors/applying/applier.js';
-import { Sessions } from '../../../actors/applying/sessions.js';
+import { SessionTable } from '../../../actors/applying/sessions.js';
 import { candidate } from '../../../machines/candidate.js';
 import { clientMachine } from '../../../machines/client/client.js';
 import {
   type EventOf,
   initialContext,
-  type Outcome,
+  type RuleResult,
   type ServerContext,
 } from '../../../machines/context.js';
 import type { Effect } from '../../../machines/effects.js';
@@ -30,7 +30,7 @@ import * as snapshots from '../../../machines/rules/snapshots.js';
 import { server } from '../../../machines/server.js';
 import { allMutants as mutants } from '../../mutants/allMutants.js';
 import { type Mutant, provide } from '../../mutants/mutant.js';
-import { type State, withoutOnePart } from '../chartMutants.js';
+import { type StateConfig, withoutOnePart } from '../chartMutants.js';
 import type { GoldenMachines } from './goldenCluster.js';
 
 type ConditionMutant = Pick<Mutant, 'machine' | 'part'>;
@@ -51,7 +51,7 @@ const guard = (name: string, predicate: (args: VoteArguments) => boolean): Condi
 
 const action = (
   name: string,
-  step: (context: ServerContext, event: never) => Outcome,
+  step: (context: ServerContext, event: never) => RuleResult,
 ): ConditionMutant => ({
   machine: provide({ actions: { [name]: rule(step) } }),
 });
@@ -65,7 +65,7 @@ const withoutCondition: Readonly<Record<string, ConditionMutant>> = {
     election.isUpToDate(context, event),
   ),
   'isUpToDate in mayGrantVote': guard('mayGrantVote', ({ context, event }) =>
-    election.isVoteFree(context, event),
+    election.canVoteFor(context, event),
   ),
   'isUpToDate in mayGrantPreVote': guard(
     'mayGrantPreVote',
@@ -131,7 +131,7 @@ const withoutCondition: Readonly<Record<string, ConditionMutant>> = {
   'remember in Sessions': knownBug('B65'),
   'firstUnacknowledged in Sessions': {
     part: {
-      target: Sessions.prototype,
+      target: SessionTable.prototype,
       method: 'admit',
       wrap: (admit) =>
         function (entry) {
@@ -151,7 +151,7 @@ const withoutCondition: Readonly<Record<string, ConditionMutant>> = {
   },
 };
 
-function acceptUnsaved(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
+function acceptUnsaved(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): RuleResult {
   const { patch, effects } = following.acceptEntries(context, event);
   return { patch, effects: effects.map((e) => (e.type === 'send' ? { ...e, awaits: 0 } : e)) };
 }
@@ -159,14 +159,14 @@ function acceptUnsaved(context: ServerContext, event: EventOf<'AppendEntriesRequ
 function acceptWithoutTruncating(
   context: ServerContext,
   event: EventOf<'AppendEntriesRequest'>,
-): Outcome {
+): RuleResult {
   const existing = event.entries.filter(({ index }) => index <= context.log.lastIndex);
   const entries = event.entries.slice(existing.length);
   const prevLogIndex = event.prevLogIndex + existing.length;
   return following.acceptEntries(context, { ...event, prevLogIndex, entries });
 }
 
-function claimWholeLog(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
+function claimWholeLog(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): RuleResult {
   const { patch, effects } = following.acceptEntries(context, event);
   const { lastIndex: matchIndex } = patch.log ?? context.log;
   const withMatchIndex = (effect: Effect): Effect =>
@@ -176,37 +176,40 @@ function claimWholeLog(context: ServerContext, event: EventOf<'AppendEntriesRequ
   return { patch, effects: effects.map(withMatchIndex) };
 }
 
-function keepMembers(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
+function keepMembers(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): RuleResult {
   const { patch, effects } = following.acceptEntries(context, event);
   const { configuration } = context;
   return { patch: { ...patch, configuration }, effects };
 }
 
-function backTrackByOne(context: ServerContext, event: EventOf<'AppendEntriesResponse'>): Outcome {
+function backTrackByOne(
+  context: ServerContext,
+  event: EventOf<'AppendEntriesResponse'>,
+): RuleResult {
   const conflictIndex = event.matchIndex;
   return leading.backTrack(context, { ...event, conflictTerm: 0, conflictIndex });
 }
 
-function learnNoCommit(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): Outcome {
+function learnNoCommit(context: ServerContext, event: EventOf<'AppendEntriesRequest'>): RuleResult {
   return following.acceptEntries(context, { ...event, leaderCommit: 0 });
 }
 
 function heartbeatWithoutChunks(
   context: ServerContext,
   event: EventOf<'timer.heartbeat'>,
-): Outcome {
+): RuleResult {
   const { patch, effects } = leading.sendHeartbeats(context, event);
   return { patch, effects: effects.filter(({ type }) => type !== 'sendChunk') };
 }
 
-function discardLog(context: ServerContext, event: EventOf<'snapshotStored'>): Outcome {
+function discardLog(context: ServerContext, event: EventOf<'snapshotStored'>): RuleResult {
   return snapshots.installSnapshot({ ...context, log: Log.empty() }, event);
 }
 
 function assumeLatestRound(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
-): Outcome {
+): RuleResult {
   return leading.recordMatch(context, { ...event, round: context.leadership!.round });
 }
 
@@ -217,7 +220,7 @@ function withoutRetired(context: ServerContext): ServerContext {
 function countNewMembersOnly(
   context: ServerContext,
   event: EventOf<'AppendEntriesResponse'>,
-): Outcome {
+): RuleResult {
   const { configuration: current } = context;
   const configuration = { ...current, voters: current.voters.slice(0, 1) };
   return leading.recordMatch({ ...context, configuration }, event);
@@ -229,7 +232,7 @@ export type Removal = GoldenMachines & Pick<Mutant, 'part'>;
 /** The unmodified machines. */
 export const intactMachines: GoldenMachines = { server, client: clientMachine };
 
-const roles: Readonly<Record<string, State>> = { follower, preCandidate, candidate, leader };
+const roles: Readonly<Record<string, StateConfig>> = { follower, preCandidate, candidate, leader };
 const everyRole = 'every role';
 
 /** Returns the machines without the named part. For an unknown name, throws with the known ones. */
@@ -252,13 +255,13 @@ export function machinesWithout(name: string): Removal {
   return { ...intactMachines, ...withState(chart!, match.rest) };
 }
 
-function stateOf(chart: string): State {
-  if (chart === 'client') return clientMachine.config as unknown as State;
-  if (chart === everyRole) return { on: (server.config as unknown as State).on! };
+function stateOf(chart: string): StateConfig {
+  if (chart === 'client') return clientMachine.config as unknown as StateConfig;
+  if (chart === everyRole) return { on: (server.config as unknown as StateConfig).on! };
   return roles[chart]!;
 }
 
-function withState(chart: string, state: State): Partial<GoldenMachines> {
+function withState(chart: string, state: StateConfig): Partial<GoldenMachines> {
   if (chart === 'client') {
     const machine = createMachine(state as never).provide(clientMachine.implementations as never);
     return { client: machine as unknown as typeof clientMachine };

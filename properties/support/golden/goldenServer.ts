@@ -2,20 +2,20 @@
  * A server in a golden script: its statechart, with a disk and a network that the script drives.
  */
 import { Applier } from '../../../actors/applying/applier.js';
-import { notDone, type Settle } from '../../../actors/outcome.js';
+import { notDone, type SettleCallback } from '../../../actors/outcome.js';
 import { PendingProposals } from '../../../actors/pending/pendingProposals.js';
 import type { SnapshotContent } from '../../../actors/snapshots/snapshotFormat.js';
 import { serversOf } from '../../../machines/configuration.js';
 import type { ServerEvent, Snapshot } from '../../../machines/context.js';
 import type { Effect, Persist, Send, SendChunk, StoreChunk } from '../../../machines/effects.js';
-import type { Entry, Proposal, ServerId } from '../../../machines/entry.js';
+import type { Entry, ProposedEntry, ServerId } from '../../../machines/entry.js';
 import { type Log, type LogBase, logStart } from '../../../machines/log.js';
 import type { Message } from '../../../machines/messages.js';
-import { objectionToChange } from '../../../machines/rules/changing.js';
+import { changeRejectionReason } from '../../../machines/rules/changing.js';
 import type { server as serverMachine } from '../../../machines/server.js';
 import { ManualClock } from '../manualClock.js';
 import { members } from '../script.js';
-import { type Given, Stage } from '../stage.js';
+import { ServerHarness, type ServerSetup } from '../stage.js';
 import {
   describeChanges,
   describeMessage,
@@ -44,12 +44,12 @@ class GoldenState {
       restore: () => {},
     },
     encodeValue: (value) => encoder.encode(String(value)),
-    applied: (entry, outcome) => this.#pending.applied(entry, outcome),
+    onApplied: (entry, outcome) => this.#pending.onApplied(entry, outcome),
     monotonicMs: () => 0,
   });
 
   /** Registers `settle` for the outcome of the entry at this index and term. */
-  awaitOutcome(index: number, term: number, settle: Settle): void {
+  awaitOutcome(index: number, term: number, settle: SettleCallback): void {
     this.#pending.add(index, term, settle);
   }
 
@@ -64,8 +64,8 @@ class GoldenState {
 
   /** Replaces the state with that of a snapshot. */
   restore(content: SnapshotContent): void {
-    this.#applier.become(content);
-    this.#pending.covered(content.base.index);
+    this.#applier.adoptSnapshot(content);
+    this.#pending.onSnapshotInstalled(content.base.index);
     this.commands = [...content.state].map((bytes) => decoder.decode(bytes));
   }
 }
@@ -78,14 +78,14 @@ class GoldenDisk {
   pendingWrites: readonly Persist[] = [];
   /** A snapshot chunk that is not stored yet. */
   chunk: StoreChunk | undefined;
-  #durable: Given;
+  #durable: ServerSetup;
 
-  constructor(setup: Given & { readonly entries: readonly Entry[] }) {
+  constructor(setup: ServerSetup & { readonly entries: readonly Entry[] }) {
     this.#durable = { base: logStart, ...setup };
   }
 
   /** The state that a server recovers from this disk. */
-  get recoveredState(): Given {
+  get recoveredState(): ServerSetup {
     const { snapshot, entries = [] } = this.#durable;
     const base = snapshot?.base ?? logStart;
     const isBehind = (entries.at(-1)?.index ?? 0) < base.index && this.#base.index < base.index;
@@ -163,7 +163,7 @@ const chunksPerSnapshot = 2;
 export class GoldenServer {
   readonly id: ServerId;
   readonly disk: GoldenDisk;
-  harness: Stage;
+  harness: ServerHarness;
   isUp = true;
   readonly #environment: ServerEnvironment;
   #state = new GoldenState();
@@ -174,13 +174,13 @@ export class GoldenServer {
   readonly #pendingResponses: (() => void)[] = [];
 
   constructor(
-    setup: Given & { id: ServerId; entries: readonly Entry[] },
+    setup: ServerSetup & { id: ServerId; entries: readonly Entry[] },
     environment: ServerEnvironment,
   ) {
     this.id = setup.id;
     this.#environment = environment;
     this.disk = new GoldenDisk(setup);
-    this.harness = new Stage(this.disk.recoveredState, environment.machine);
+    this.harness = new ServerHarness(this.disk.recoveredState, environment.machine);
   }
 
   get view(): ServerView {
@@ -262,7 +262,7 @@ export class GoldenServer {
   }
 
   /** Proposes an entry. `settle` receives the outcome. */
-  propose(proposal: Proposal, settle: Settle = () => {}): void {
+  propose(proposal: ProposedEntry, settle: SettleCallback = () => {}): void {
     const { nowMs: atMs } = this.#environment.time;
     const { lastIndex } = this.harness.context.log;
     this.step({ type: 'ClientRequest', proposals: [proposal], wallMs: atMs, atMs });
@@ -290,7 +290,7 @@ export class GoldenServer {
     const { context } = this.harness;
     if (this.step({ ...event, ifIndex: undefined }) > 0) return;
     const rejection =
-      context.leadership && objectionToChange(context, { ...event, ifIndex: undefined });
+      context.leadership && changeRejectionReason(context, { ...event, ifIndex: undefined });
     this.#environment.trace(`${this.id}: ${rejection ?? 'changes no members'}`);
   }
 
@@ -316,7 +316,7 @@ export class GoldenServer {
   /** Restarts from the durable state. */
   restarts(): void {
     this.isUp = true;
-    this.harness = new Stage(this.disk.recoveredState, this.#environment.machine);
+    this.harness = new ServerHarness(this.disk.recoveredState, this.#environment.machine);
     this.#state = new GoldenState();
     const { base } = this.harness.context.snapshot;
     if (base.index > 0) this.#restoreSnapshot(base);

@@ -6,7 +6,7 @@ import type { Configuration } from '../../../machines/configuration.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
 import type { Message } from '../../../machines/messages.js';
-import type { Stage } from '../stage.js';
+import type { ServerHarness } from '../stage.js';
 
 /** The part of a server's state that a trace shows. */
 export interface ServerView {
@@ -32,7 +32,7 @@ const roleNames: Readonly<Record<string, string>> = {
   'leader transferring': 'leader that hands over',
 };
 
-export function viewOf(harness: Stage, applied: readonly string[]): ServerView {
+export function viewOf(harness: ServerHarness, applied: readonly string[]): ServerView {
   const { context, value } = harness;
   const state = typeof value === 'string' ? value : Object.entries(value)[0]!.join(' ');
   const { base } = context.log;

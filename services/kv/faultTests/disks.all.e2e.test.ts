@@ -1,6 +1,6 @@
 /** Disks that are slow, hang, fill up, or fail. */
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { replacement } from '../../../actors/store/remedy.js';
+import { replaceServerRemedy } from '../../../actors/store/remedy.js';
 import { eventually } from '../../../properties/support/eventually.js';
 import { sampleOf, triesAll } from '../../../properties/support/extent.js';
 import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
@@ -132,7 +132,7 @@ describe('a disk that fails', () => {
         [
           `raftchart: cannot write wal-${/\d{10}/u.exec(failed.stderr)?.[0]}.log ` +
             `in ${cluster.folder(leader)}: the disk failed; ` +
-            `replace the disk, and then ${replacement}`,
+            `replace the disk, and then ${replaceServerRemedy}`,
         ],
       );
       await ledger.waitForAcks(100);

@@ -9,7 +9,7 @@ import {
   type ServerStatus,
 } from '../../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../../cli/freePorts.js';
-import { patienceMs } from '../../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../../properties/support/eventually.js';
 import { FaultyServer, type WrapperCommand } from './faultyServer.fixture.js';
 
 const ids = ['s1', 's2', 's3'] as const;
@@ -195,6 +195,6 @@ export class FaultyCluster {
   #poller(polledIds: readonly TestServerId[]): ClusterPoller {
     const statusOf = (id: TestServerId) =>
       polledIds.includes(id) ? fetchStatus(this.redisPort(id)) : undefined;
-    return new ClusterPoller(() => Promise.all(ids.map(statusOf)), patienceMs);
+    return new ClusterPoller(() => Promise.all(ids.map(statusOf)), hangTimeoutMs);
   }
 }

@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { mainPath, userEnvironment } from '../../../cli/commandRun.fixture.js';
 import { ManagedProcess } from '../../../cli/managedProcess.js';
-import { patienceMs } from '../../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../../properties/support/eventually.js';
 
 const faultsUrl = new URL('./nodeFaults.mjs', import.meta.url).href;
 
@@ -60,7 +60,7 @@ export class FaultyServer extends ManagedProcess {
   }
 
   async waitUntilListening(): Promise<void> {
-    await this.waitForOutput(/: up; /u, patienceMs);
+    await this.waitForOutput(/: up; /u, hangTimeoutMs);
   }
 
   #sendFault(fault: InjectedFault): Promise<number> {

@@ -4,7 +4,7 @@
  */
 import { type Redis, ReplyError } from 'ioredis';
 import { expect } from 'vitest';
-import { aMoment, eventually } from '../../../properties/support/eventually.js';
+import { eventually, shortSleep } from '../../../properties/support/eventually.js';
 import { type FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 
 /** `unknown`: the write was sent, but the connection closed before the reply. */
@@ -121,7 +121,7 @@ export class Ledger {
     while (this.#isWriting) {
       await this.write(serverId);
       // Leaves the cluster capacity for the test's own requests.
-      await aMoment();
+      await shortSleep();
     }
   }
 

@@ -5,7 +5,7 @@
 import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
-import { patienceMs } from '../../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../../properties/support/eventually.js';
 import { areToolsMissing, runTool } from '../redis/redisTools.fixture.js';
 
 type Call = (...words: readonly [string, string, ...string[]]) => Promise<unknown>;
@@ -34,7 +34,7 @@ export function clusterClientsContract(
   describe(name, () => {
     it('works with the cluster client of ioredis', async () => {
       const { root } = await connectClients();
-      const cluster = new Cluster([root], { slotsRefreshTimeout: patienceMs });
+      const cluster = new Cluster([root], { slotsRefreshTimeout: hangTimeoutMs });
       cleanups.push(() => cluster.disconnect());
       await checkCounts((command, ...words) => cluster.call(command, ...words), isExact);
       const transaction = cluster.multi().set('{a}1', 'x').append('{a}1', 'y').get('{a}1');
@@ -49,7 +49,7 @@ export function clusterClientsContract(
       const { root } = await connectClients();
       const cluster = createCluster({
         rootNodes: [{ socket: root }],
-        defaults: { socket: { connectTimeout: patienceMs } },
+        defaults: { socket: { connectTimeout: hangTimeoutMs } },
       });
       await cluster.connect();
       cleanups.push(() => cluster.destroy());

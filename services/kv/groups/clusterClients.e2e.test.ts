@@ -2,7 +2,7 @@
 import { createCluster } from 'redis';
 import { afterEach, expect, it } from 'vitest';
 import { type Clock, systemClock } from '../../../actors/time/clock.js';
-import { patienceMs } from '../../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../../properties/support/eventually.js';
 import { redisServer } from '../redis/nodeRedisServer.js';
 import { slotCount } from '../store/keySlot.js';
 import { clusterClientsContract } from './clusterClients.contract.js';
@@ -69,7 +69,7 @@ it('lets cluster-aware clients merge the results of all processes, as with Redis
   const [port = 0] = await start([names, names, names], true);
   const cluster = createCluster({
     rootNodes: [{ url: `redis://127.0.0.1:${port}` }],
-    defaults: { socket: { connectTimeout: patienceMs } },
+    defaults: { socket: { connectTimeout: hangTimeoutMs } },
   });
   await cluster.connect();
   cleanups.push(() => cluster.destroy());

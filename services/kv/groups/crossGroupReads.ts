@@ -3,17 +3,17 @@
  * entry: first optimistically from local replicas where possible, then validated with each group.
  */
 import type { Clock } from '../../../actors/time/clock.js';
-import { TurnSlices } from '../../../actors/turnSlices.js';
+import { TimeSlicer } from '../../../actors/turnSlices.js';
 import type { ShardObjection } from '../../shards/shardable.js';
 import type { ShardReading } from '../../shards/shardChanges.js';
 import {
-  type Look,
+  type PartReadResult,
   type ReadOutcome,
   type ReadPart,
   type ReadTransactionOptions,
   readTransaction,
 } from '../../transactions/readTransaction.js';
-import { SharedReadings } from '../../transactions/sharedReadings.js';
+import { ReadValidationBatcher } from '../../transactions/sharedReadings.js';
 import type { Reply } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
@@ -35,14 +35,14 @@ const { readings: codec } = slotCodec;
 
 export class CrossGroupReads {
   readonly #options: CrossGroupReadsOptions;
-  readonly #readings: SharedReadings;
-  readonly #slices: TurnSlices;
+  readonly #readings: ReadValidationBatcher;
+  readonly #slices: TimeSlicer;
   #retryCount = 0;
 
   constructor(options: CrossGroupReadsOptions) {
     this.#options = options;
-    this.#slices = new TurnSlices(options.clock);
-    this.#readings = new SharedReadings((group, readings, onResponse) => {
+    this.#slices = new TimeSlicer(options.clock);
+    this.#readings = new ReadValidationBatcher((group, readings, onResponse) => {
       options.access(group).query(codec!.query(readings), (outcome) => {
         onResponse(outcome.type === 'done' ? (codec!.readAnswer(outcome.value) ?? []) : undefined);
       });
@@ -81,7 +81,7 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
   bytes = 0;
   readonly #command: Uint8Array;
   readonly #options: CrossGroupReadsOptions;
-  readonly #readings: SharedReadings;
+  readonly #readings: ReadValidationBatcher;
   /** Released after use to save memory, because many reads can be pending. */
   #split: SplitCommand | undefined;
 
@@ -89,7 +89,7 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     command: Uint8Array,
     split: SplitCommand,
     options: CrossGroupReadsOptions,
-    readings: SharedReadings,
+    readings: ReadValidationBatcher,
   ) {
     this.#command = command;
     this.#split = split;
@@ -110,10 +110,10 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     }));
   }
 
-  look(
+  readPart(
     { group, query }: ReadPart<Uint8Array>,
     isFirst: boolean,
-    onResult: (look: Look<Reply>) => void,
+    onResult: (look: PartReadResult<Reply>) => void,
   ): void {
     const access = this.#options.access(group);
     const onOutcome = (outcome: PortOutcome) => onResult(this.#toReadResult(outcome));
@@ -121,7 +121,7 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     else access.query(query, onOutcome);
   }
 
-  #toReadResult(outcome: PortOutcome): Look<Reply> {
+  #toReadResult(outcome: PortOutcome): PartReadResult<Reply> {
     if (outcome.type !== 'done') return 'silent';
     const { index, value: result } = outcome;
     this.bytes += result.length;
@@ -140,11 +140,11 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
     );
   }
 
-  isSame(
+  validate(
     group: string,
     reading: ShardReading,
     onResponse: (isUnchanged: boolean | undefined) => void,
   ): void {
-    this.#readings.isSame(group, reading, onResponse);
+    this.#readings.validate(group, reading, onResponse);
   }
 }

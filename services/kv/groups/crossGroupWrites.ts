@@ -4,10 +4,10 @@
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shards/shardable.js';
-import { type JoiningOptions, JointTransactions } from '../../transactions/jointTransactions.js';
-import { SignsOfLife } from '../../transactions/signsOfLife.js';
-import { type Transacted, transact } from '../../transactions/transact.js';
-import type { AskGroup } from '../../transactions/transactionDriver.js';
+import { type BatchableOptions, TransactionBatcher } from '../../transactions/jointTransactions.js';
+import { LivenessProbe } from '../../transactions/signsOfLife.js';
+import { type TransactionOutcome, transact } from '../../transactions/transact.js';
+import type { SendCommand } from '../../transactions/transactionDriver.js';
 import { crossSlot } from '../protocol/errors.js';
 import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
@@ -40,20 +40,20 @@ const { transactions } = slotCodec;
 
 export class CrossGroupWrites {
   readonly #options: CrossGroupWritesOptions;
-  readonly #liveness: SignsOfLife<Uint8Array, Reply>;
-  readonly #batcher = new JointTransactions<Uint8Array, Reply>();
+  readonly #liveness: LivenessProbe<Uint8Array, Reply>;
+  readonly #batcher = new TransactionBatcher<Uint8Array, Reply>();
   #transactionCount = 0;
 
   constructor(options: CrossGroupWritesOptions) {
     this.#options = options;
-    const sendToGroup: AskGroup<Uint8Array, Reply> = (group, controlCommand, onResponse) =>
+    const sendToGroup: SendCommand<Uint8Array, Reply> = (group, controlCommand, onResponse) =>
       options.access(group).execute(transactions!.order(controlCommand), (outcome) => {
         if (outcome.type !== 'done')
           return onResponse({ verdict: outcome.type, reason: outcome.reason });
         const reason = latin1(outcome.value);
         onResponse(transactions!.readAnswer(outcome.value) ?? { verdict: 'unknown', reason });
       });
-    this.#liveness = new SignsOfLife(sendToGroup, options.clock);
+    this.#liveness = new LivenessProbe(sendToGroup, options.clock);
   }
 
   /** Runs a command or query whose keys are in several groups, or rejects it. */
@@ -64,17 +64,17 @@ export class CrossGroupWrites {
     if (command.length > bytesMax) return done(outcomeWithReply(commandTooLong));
     let split = initialSplit;
     let isSplitFresh = true;
-    const options: JoiningOptions<Uint8Array, Reply> = {
+    const options: BatchableOptions<Uint8Array, Reply> = {
       parts: () => {
         if (!isSplitFresh) split = splitCommand(command, groupOf)!;
         isSplitFresh = false;
         return [...split.parts].map(([group, commands]) => ({ group, commands }));
       },
-      moved: onRedirect,
-      signs: this.#liveness,
+      onRedirect,
+      probe: this.#liveness,
       clock,
       timeoutMs,
-      isDecisionEnough: initialSplit.hasConstantReply,
+      returnsAtCommit: initialSplit.hasConstantReply,
       groups: [...initialSplit.parts.keys()],
       size: command.length,
       ...(initialSplit.hasConstantReply && { merge: (commands) => [mergeCommands(commands)] }),
@@ -84,7 +84,7 @@ export class CrossGroupWrites {
       logName: `transaction ${++this.#transactionCount}`,
       wasRedirected: true,
     };
-    const onOutcome = (outcome: Transacted<Reply>) =>
+    const onOutcome = (outcome: TransactionOutcome<Reply>) =>
       done({ ...outcomeOf(outcome, split), ...orderingInfo });
     if (mayBatch(command)) this.#batcher.transact(options, onOutcome);
     else transact(options, onOutcome);
@@ -105,7 +105,7 @@ function mayBatch(command: Uint8Array): boolean {
   return true;
 }
 
-function outcomeOf(outcome: Transacted<Reply>, split: SplitCommand): PortOutcome {
+function outcomeOf(outcome: TransactionOutcome<Reply>, split: SplitCommand): PortOutcome {
   if (outcome.type === 'refused') return outcomeWithReply(outcome.refusal);
   if (outcome.type === 'invalid') return outcomeWithReply(errorReply(`ERR ${outcome.reason}`));
   const { type } = outcome;

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
-import { joined, type Shards } from '../../shards/shardRanges.js';
+import { coalesceRanges, type Shards } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
@@ -66,7 +66,7 @@ export class GroupsSlotMap implements SlotMap {
     if (this.planNumber === 0) return undefined;
     const slots = routingTable.rangesByGroup();
     const ledGroups = hosted.filter((group) => group.leaderId() === group.serverId);
-    return joined(ledGroups.flatMap(({ name }) => slots.get(name) ?? []));
+    return coalesceRanges(ledGroups.flatMap(({ name }) => slots.get(name) ?? []));
   }
 
   redirectFor(command: Uint8Array): Reply | undefined {

@@ -8,11 +8,11 @@ import { ManualClock } from '../../../properties/support/manualClock.js';
 import type { ShardObjection } from '../../shards/shardable.js';
 import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import {
-  joined,
+  coalesceRanges,
   overlap,
   type ShardRange,
   type Shards,
-  without,
+  subtractRange,
 } from '../../shards/shardRanges.js';
 import type { OpenMove, ShardStatus } from '../../shards/shardStatus.js';
 import { ShardTransactions } from '../../transactions/shardTransactions.js';
@@ -112,8 +112,8 @@ class MovingGroup {
       machine: this.#store,
       codec: slotCodec.transactions,
       neighbours: { execute: () => Promise.reject(new Error('This group has no leader.')) },
-      objectionTo: (slot) => this.#redirectFor(slot),
-      life: () => undefined,
+      redirectFor: (slot) => this.#redirectFor(slot),
+      incarnation: () => undefined,
     });
   }
 
@@ -134,8 +134,8 @@ class MovingGroup {
 
   take(slots: Shards, chunk: Uint8Array): void {
     this.#store.take(chunk, ++this.#index);
-    this.#owned = joined([...this.#owned, slots]);
-    this.#movedAway = without(this.#movedAway, slots);
+    this.#owned = coalesceRanges([...this.#owned, slots]);
+    this.#movedAway = subtractRange(this.#movedAway, slots);
     this.#status = undefined;
   }
 
@@ -145,8 +145,8 @@ class MovingGroup {
     this.#status = undefined;
     if (!isTaken) return;
     this.#store.drop(slots);
-    this.#owned = without(this.#owned, slots);
-    this.#movedAway = [...without(this.#movedAway, slots), { ...slots, group: move.to }];
+    this.#owned = subtractRange(this.#owned, slots);
+    this.#movedAway = [...subtractRange(this.#movedAway, slots), { ...slots, group: move.to }];
   }
 
   status(): ShardStatus {
@@ -219,7 +219,7 @@ class MovingGroup {
 
   #redirectReply(command: Uint8Array): Uint8Array | undefined {
     const slots = slotsOf(command);
-    const lockConflict = this.#transactions.objectionTo(slots);
+    const lockConflict = this.#transactions.lockConflict(slots);
     const redirects = slots === 'all' ? [] : slots.map((slot) => this.#redirectFor(slot));
     const firstRedirect = lockConflict ?? redirects.find((redirect) => redirect !== undefined);
     return (

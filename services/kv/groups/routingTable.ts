@@ -5,11 +5,11 @@
  */
 import {
   isMember,
-  replaces,
   type ShardConfiguration,
+  supersedes,
   unplanned,
 } from '../../shards/shardConfiguration.js';
-import { ownerOf, rangeWith, type Shards, without } from '../../shards/shardRanges.js';
+import { ownerOf, rangeContaining, type Shards, subtractRange } from '../../shards/shardRanges.js';
 import type { OpenMove, ShardStatus } from '../../shards/shardStatus.js';
 import { slotCount } from '../store/keySlot.js';
 import type { HostedGroup } from './hostedGroup.js';
@@ -55,7 +55,7 @@ export class RoutingTable {
   moveOf(slot: number): OpenMove | undefined {
     this.#refresh();
     for (const { open } of this.#statuses) {
-      const move = rangeWith(open, slot);
+      const move = rangeContaining(open, slot);
       if (move !== undefined) return move;
     }
     return undefined;
@@ -69,7 +69,7 @@ export class RoutingTable {
 
   /** Records the slots that a remote group reports as its own. */
   learnStatus(group: string, { owned, open }: ShardStatus): void {
-    const staying = open.reduce((remaining, move) => without(remaining, move), owned);
+    const staying = open.reduce((remaining, move) => subtractRange(remaining, move), owned);
     for (const { first, last } of staying) {
       for (let slot = first; slot <= last; slot++) this.#learnedOwners.set(slot, group);
     }
@@ -100,7 +100,7 @@ export class RoutingTable {
     if (isUnchanged) return;
     this.#statuses = hosted.map((group) => group.shardStatus());
     const plans = this.#statuses.map(({ plan }) => plan);
-    this.#plan = plans.reduce((best, plan) => (replaces(plan, best) ? plan : best));
+    this.#plan = plans.reduce((best, plan) => (supersedes(plan, best) ? plan : best));
     this.#generation++;
   }
 
@@ -122,9 +122,9 @@ export class RoutingTable {
     let migratingOwner: string | undefined;
     for (let index = 0; index < this.#hosted.length; index++) {
       const { owned, open } = this.#statuses[index]!;
-      if (rangeWith(owned, slot) === undefined) continue;
+      if (rangeContaining(owned, slot) === undefined) continue;
       const group = this.#hosted[index]!;
-      if (rangeWith(open, slot) !== undefined) migratingOwner ??= group.name;
+      if (rangeContaining(open, slot) !== undefined) migratingOwner ??= group.name;
       else if (group.leaderId() === group.serverId) return group.name;
       else stableOwner ??= group.name;
     }

@@ -6,7 +6,7 @@ import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
 import type { Status } from '../../../actors/observing/status.js';
 import { systemRandom } from '../../../actors/random.js';
-import type { WhenRoom } from '../../../actors/routing/queryAnswers.js';
+import type { Backpressure } from '../../../actors/routing/queryAnswers.js';
 import { Router } from '../../../actors/routing/router.js';
 import { ServerActor } from '../../../actors/serverActor.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
@@ -163,7 +163,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
     this.#submit(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
   }
 
-  query(bytes: Uint8Array, done: (outcome: PortOutcome) => void, whenRoom?: WhenRoom): void {
+  query(bytes: Uint8Array, done: (outcome: PortOutcome) => void, whenRoom?: Backpressure): void {
     this.#submit('query', bytes, done, whenRoom);
   }
 
@@ -238,7 +238,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
     kind: ForwardRequest['kind'],
     bytes: Uint8Array,
     done: (outcome: PortOutcome) => void,
-    whenRoom?: WhenRoom,
+    whenRoom?: Backpressure,
   ): void {
     this.#request(kind, bytes, (response) => done(toPortOutcome(response)), whenRoom);
   }
@@ -247,7 +247,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
     kind: ForwardRequest['kind'],
     bytes: Uint8Array,
     done: (response: ForwardAnswer) => void,
-    whenRoom?: WhenRoom,
+    whenRoom?: Backpressure,
   ): void {
     const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
     this.#router.request(request, done, whenRoom);

@@ -9,7 +9,7 @@
  */
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
-import { Numbered } from '../../../actors/pending/numbered.js';
+import { SequenceMap } from '../../../actors/pending/numbered.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
@@ -46,7 +46,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   #connection: GroupConnection | undefined;
   #lastSequence = 0;
   #queued: RemoteRequest[] = [];
-  readonly #inFlight = new Numbered<RemoteRequest>();
+  readonly #inFlight = new SequenceMap<RemoteRequest>();
   #rejected: RemoteRequest[] = [];
   #cancelRetry: Cancel | undefined;
   #cancelExpiry: Cancel | undefined;

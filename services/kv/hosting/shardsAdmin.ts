@@ -8,7 +8,7 @@ import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { parseAddress } from '../../../actors/transport/address.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
-import { flawOf } from '../../shards/planning/flawOf.js';
+import { validatePlanEvent } from '../../shards/planning/flawOf.js';
 import {
   addressesOf,
   type ShardConfiguration,
@@ -35,7 +35,7 @@ export function decodePlanEvent(text: string, cluster: string): ShardsEvent | st
   if (event === undefined) return `a change of the plan is JSON, such as ${exampleEvent}`;
   if (!operatorEventTypes.has(event.type))
     return `type: give join, leave, move or lose, as in ${exampleEvent}`;
-  const error = flawOf(event);
+  const error = validatePlanEvent(event);
   if (error !== undefined) return error;
   return (
     (event.type === 'join' ? validateJoiningGroups(event.groups, cluster) : undefined) ?? event

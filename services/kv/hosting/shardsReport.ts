@@ -2,7 +2,7 @@
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
-import { type Shards, without } from '../../shards/shardRanges.js';
+import { type Shards, subtractRange } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 
 export interface ShardsReport {
@@ -119,7 +119,7 @@ function outgoingSlots(
     const moving = open.filter((move) => move.to === to);
     const plannedRanges = foreignRanges.filter(({ group }) => group === to);
     // Count migrating slots once, whether or not the plan assigns them to this destination.
-    const notMoving = moving.reduce<readonly Shards[]>(without, owned);
+    const notMoving = moving.reduce<readonly Shards[]>(subtractRange, owned);
     const slots = slotCountOf(moving) + slotCountOf(intersect(notMoving, plannedRanges));
     return slots === 0 ? [] : { to, slots, now: slotCountOf(moving) };
   });

@@ -4,7 +4,7 @@
  * copying takes amortized constant time per byte. The chunks of a long message are collected
  * separately and copied once, when it is complete.
  */
-import { GatheredBytes } from '../../../actors/wire/gatheredBytes.js';
+import { ByteAccumulator } from '../../../actors/wire/gatheredBytes.js';
 
 const emptyBuffer = new Uint8Array(0);
 /** Extra capacity for the start of the next message, which may arrive in the last chunk. */
@@ -16,7 +16,7 @@ export class IncomingBytes {
   end = 0;
   #ownsBuffer = false;
   /** An incomplete long message, including its part before `end`. */
-  readonly #collected = new GatheredBytes();
+  readonly #collected = new ByteAccumulator();
   /** Bytes of that message beyond `end`. */
   #collectedBytes = 0;
 

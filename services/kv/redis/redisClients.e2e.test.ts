@@ -3,7 +3,7 @@ import { connect, createServer } from 'node:net';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
-import { patienceMs } from '../../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../../properties/support/eventually.js';
 import { type LocalPort, localPort } from './commandPort.contract.js';
 import type { CommandPort } from './commandPort.js';
 import { type RedisServer, type RedisServerOptions, redisServer } from './nodeRedisServer.js';
@@ -28,11 +28,11 @@ async function start(options: Partial<RedisServerOptions> = {}) {
   return { port, server, tcpPort: server.tcpPort };
 }
 
-const pollOptions = { interval: 5, timeout: patienceMs };
+const pollOptions = { interval: 5, timeout: hangTimeoutMs };
 
 /** Raises node-redis's connect timeout, which defaults to five seconds. */
 const nodeRedisSocket = (port: number) =>
-  ({ host: '127.0.0.1', port, connectTimeout: patienceMs }) as const;
+  ({ host: '127.0.0.1', port, connectTimeout: hangTimeoutMs }) as const;
 
 /** A socket without a client library. */
 async function rawSocket(tcpPort: number) {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { found } from '../../../actors/founding.js';
+import { bootstrapStore } from '../../../actors/founding.js';
 import type { Random } from '../../../actors/random.js';
 import { ServerActor } from '../../../actors/serverActor.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
@@ -34,7 +34,7 @@ function clusterOf(...ids: string[]) {
   const members = ids.map((id): Member => {
     const store = new WatchedStore(memoryStore({ defer }));
     store.open(() =>
-      found(store, { ...bootstrapOptions, serverId: id }, randomOf(id), () =>
+      bootstrapStore(store, { ...bootstrapOptions, serverId: id }, randomOf(id), () =>
         store.close(() => {}),
       ),
     );

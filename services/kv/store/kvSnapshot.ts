@@ -6,7 +6,7 @@
  * frame holds `KV`, the format version, the log time and the number of keys. One frame per record
  * follows, in hash order.
  */
-import type { Restoring } from '../../../actors/applying/stateMachine.js';
+import type { IncrementalRestore } from '../../../actors/applying/stateMachine.js';
 import { FieldReader, MalformedDataError, putVarint, varintSize } from '../protocol/fields.js';
 import { IncomingBytes } from '../protocol/incomingBytes.js';
 import type { FrozenKeyspace } from './keyspace.js';
@@ -77,7 +77,7 @@ function putLength(target: Uint8Array, offset: number, length: number): number {
  * Builds a keyspace from snapshot chunks of any size. A chunk is not retained after `push`. After
  * an error, every further call throws it again; after `finish`, every call throws.
  */
-export class KvSnapshotReader implements Restoring {
+export class KvSnapshotReader implements IncrementalRestore {
   readonly #onFinish: (keyspace: Keyspace) => void;
   readonly #keyspace = new Keyspace();
   readonly #incoming = new IncomingBytes();

@@ -5,7 +5,7 @@
 import { pipeline, type Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
 import zlib from 'node:zlib';
-import { type MarkedEncoding, markedEncoding } from '../../../actors/textEncoding.js';
+import { type BomEncoding, bomEncoding } from '../../../actors/textEncoding.js';
 
 type Bytes = AsyncIterable<Uint8Array>;
 
@@ -33,8 +33,8 @@ export function detectFormat(first: Uint8Array): string | undefined {
   return compression?.name ?? nonUtf8Encoding(first);
 }
 
-function nonUtf8Encoding(first: Uint8Array): MarkedEncoding | undefined {
-  const marked = markedEncoding(first);
+function nonUtf8Encoding(first: Uint8Array): BomEncoding | undefined {
+  const marked = bomEncoding(first);
   return marked === 'utf-8' ? undefined : marked;
 }
 
@@ -56,7 +56,7 @@ export async function* toPlainUtf8(
     }
     return;
   }
-  const sourceEncoding = markedEncoding(first) ?? encoding;
+  const sourceEncoding = bomEncoding(first) ?? encoding;
   if (sourceEncoding === undefined || sourceEncoding === 'utf-8') yield* all;
   else yield* transcode(all, sourceEncoding, name);
 }

@@ -1,6 +1,6 @@
 /** A test harness that runs one job statechart on a simulated clock. */
 import { createActor, SimulatedClock, type SnapshotFrom } from 'xstate';
-import { onOccasion } from '../../replicated/validation/stepContext.js';
+import { withStepContext } from '../../replicated/validation/stepContext.js';
 import { examplePlan } from './examplePlan.fixture.js';
 import { job } from './job.js';
 import type { JobEvent } from './jobContext.js';
@@ -21,7 +21,7 @@ export class TestJob {
   }
 
   send(event: JobEvent): SnapshotFrom<typeof job> {
-    onOccasion({ at: this.#clock.now(), seed: 0 }, () => this.#actor.send(event));
+    withStepContext({ at: this.#clock.now(), seed: 0 }, () => this.#actor.send(event));
     return this.snapshot;
   }
 
@@ -41,7 +41,7 @@ export class TestJob {
   }
 
   advance(ms: number): void {
-    onOccasion({ at: this.#clock.now() + ms, seed: 0 }, () => this.#clock.increment(ms));
+    withStepContext({ at: this.#clock.now() + ms, seed: 0 }, () => this.#clock.increment(ms));
   }
 
   get snapshot(): SnapshotFrom<typeof job> {

@@ -6,7 +6,7 @@ import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { register } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { markedEncoding } from '../../../actors/textEncoding.js';
+import { bomEncoding } from '../../../actors/textEncoding.js';
 
 /** Node's module format for each extension. */
 const formats: Readonly<Record<string, string>> = {
@@ -33,7 +33,7 @@ function registerHookIfNeeded(file: string, href: string): void {
   const lowerCaseExtension = extension.toLowerCase();
   if (extension === lowerCaseExtension && !isUtf16(file)) return;
   const bytes = readFileSync(file);
-  const source = new TextDecoder(markedEncoding(bytes)).decode(bytes);
+  const source = new TextDecoder(bomEncoding(bytes)).decode(bytes);
   const isModule = /^\s*(?:import|export)\b/mu.test(source);
   const format = formats[lowerCaseExtension] ?? (isModule ? 'module' : 'commonjs');
   register(hookFor(href, { format, source, shortCircuit: true }));
@@ -44,7 +44,7 @@ function isUtf16(file: string): boolean {
   try {
     const bytes = new Uint8Array(3);
     readSync(descriptor, bytes);
-    return markedEncoding(bytes)?.startsWith('utf-16') === true;
+    return bomEncoding(bytes)?.startsWith('utf-16') === true;
   } finally {
     closeSync(descriptor);
   }

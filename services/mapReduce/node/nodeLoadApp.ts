@@ -4,7 +4,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type MakeApp, type MapReduceApp, type Parameters, validateApp } from '../app.js';
 import { errorMessageOf } from '../job/assignment.js';
 import { importModule } from './nodeImportModule.js';
-import { placed } from './nodeThrownPlace.js';
+import { addErrorLocation } from './nodeThrownPlace.js';
 
 /** The names of the built-in apps. */
 export const builtInApps = ['wordCount', 'indexer', 'grep', 'sort', 'invertedIndex'] as const;
@@ -59,7 +59,7 @@ function createApp(app: string, factory: MakeApp, parameters: Parameters): MapRe
   try {
     return factory(parameters);
   } catch (cause) {
-    throw new AppRefused(`the app ${app}: ${errorMessageOf(placed(cause))}`, { cause });
+    throw new AppRefused(`the app ${app}: ${errorMessageOf(addErrorLocation(cause))}`, { cause });
   }
 }
 
@@ -84,6 +84,6 @@ function typeScriptUnsupportedMessage(app: string): string {
 }
 
 async function loadErrorMessage(app: string, cause: unknown): Promise<string> {
-  const { loadFlaw } = await import('./nodeLoadFlaw.js');
-  return `the app ${app} cannot be loaded: ${loadFlaw(app, cause)}`;
+  const { describeLoadError } = await import('./nodeLoadFlaw.js');
+  return `the app ${app} cannot be loaded: ${describeLoadError(app, cause)}`;
 }

@@ -8,14 +8,14 @@ import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { errorMessageOf } from '../job/assignment.js';
 import { inheritedFlags } from '../loading/nodeInheritedFlags.js';
-import { modulePath, placed } from './nodeThrownPlace.js';
+import { addErrorLocation, modulePath } from './nodeThrownPlace.js';
 
 /** Timeout for the child process, in ms. After it, the location stays unknown. */
 const timeoutMs = 20_000;
 
 /** Describes in one line why a module cannot be loaded, with the source location if known. */
-export function loadFlaw(file: string, cause: unknown): string {
-  const located = placed(cause);
+export function describeLoadError(file: string, cause: unknown): string {
+  const located = addErrorLocation(cause);
   if (located !== cause || !(cause instanceof SyntaxError)) return errorMessageOf(located);
   const location = syntaxErrorLocation(pathToFileURL(file).href);
   return location === undefined ? cause.message : `${cause.message} (${location})`;

@@ -8,7 +8,7 @@ import type { ByteRange } from '../job/jobPlan.js';
 import { LastGasp, lastGaspDescriptor } from '../tasks/nodeLastGasp.js';
 import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
 import { endWithParent } from './nodeParentWatchdog.js';
-import { placed } from './nodeThrownPlace.js';
+import { addErrorLocation } from './nodeThrownPlace.js';
 
 /** A message from the parent: the task to run. */
 export interface TaskRequest {
@@ -42,7 +42,9 @@ function sendToParent(report: TaskReport, done: () => void = () => {}): void {
 }
 
 function exitWithError(thrown: unknown): void {
-  sendToParent({ type: 'threw', reason: errorMessageOf(placed(thrown)) }, () => process.exit(1));
+  sendToParent({ type: 'threw', reason: errorMessageOf(addErrorLocation(thrown)) }, () =>
+    process.exit(1),
+  );
 }
 
 const lastGasp = new LastGasp(lastGaspDescriptor);

@@ -16,8 +16,8 @@ export function withErrorLocations(perform: Perform): Perform {
     try {
       await perform(assignment);
     } catch (error) {
-      if (!(error instanceof RecordFailure)) throw placed(error);
-      throw new RecordFailure(placed(error.cause), error.record);
+      if (!(error instanceof RecordFailure)) throw addErrorLocation(error);
+      throw new RecordFailure(addErrorLocation(error.cause), error.record);
     }
   };
 }
@@ -25,7 +25,7 @@ export function withErrorLocations(perform: Perform): Perform {
 /**
  * Appends the location in user code to an error's message. Without one, returns the error as is.
  */
-export function placed(error: unknown): unknown {
+export function addErrorLocation(error: unknown): unknown {
   const location = error instanceof Error ? userCodeLocation(error) : undefined;
   if (location === undefined) return error;
   return new Error(`${(error as Error).message} (${location})`, { cause: error });

@@ -1,6 +1,6 @@
 /** The default and maximum number of worker processes. */
 import { availableParallelism } from 'node:os';
-import { type GroupFile, leastLimit } from '../../nodeControlGroups.js';
+import { type CgroupFileReader, lowestCgroupLimit } from '../../nodeControlGroups.js';
 
 /** The maximum per command or call, because each process needs its own memory. */
 export const workersMax = 256;
@@ -16,11 +16,11 @@ export function defaultWorkerCount(): number {
  * is the root of the file system.
  */
 export function processorQuota(root?: string): number | undefined {
-  return leastLimit('cpu', quotaIn, root);
+  return lowestCgroupLimit('cpu', quotaIn, root);
 }
 
 /** The quota of one cgroup (v1 or v2): CPU time divided by the period. */
-function quotaIn(file: GroupFile): number | undefined {
+function quotaIn(file: CgroupFileReader): number | undefined {
   const v1Files = ['cpu.cfs_quota_us', 'cpu.cfs_period_us'];
   const text = file('cpu.max') || v1Files.map(file).join(' ');
   // No limit is written as "max" in v2 and as -1 in v1.

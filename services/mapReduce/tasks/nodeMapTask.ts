@@ -13,7 +13,7 @@ import {
   type Split,
   splitOf,
 } from '../job/jobPlan.js';
-import { placed } from '../node/nodeThrownPlace.js';
+import { addErrorLocation } from '../node/nodeThrownPlace.js';
 import { CurrentRecord } from './currentRecord.js';
 import { mergeRuns } from './mergeRuns.js';
 import { collectGarbage, retainForJit } from './nodeGarbageCollection.js';
@@ -178,7 +178,7 @@ async function mapInput(assignment: Assignment, context: MapContext): Promise<vo
     if (parts === undefined || plan.isSkipping) throw new RecordFailure(error, range);
     // The job's message only names the task, so add the file.
     const location = formatLocation(locateRange(plan, task, range));
-    throw new Error(`${location}: ${errorMessageOf(placed(error))}`, { cause: error });
+    throw new Error(`${location}: ${errorMessageOf(addErrorLocation(error))}`, { cause: error });
   } finally {
     context.record.clear();
   }

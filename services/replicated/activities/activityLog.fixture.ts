@@ -1,9 +1,9 @@
 /** Test fixture: a machine with activities, and a log whose activities the test completes. */
 import { assign, emit, setup } from 'xstate';
 import { InstancesLog as Log } from '../instancesLog.fixture.js';
-import { doingWork } from '../replicate.js';
+import { activityExecutorOption } from '../replicate.js';
 import { type ActivityCall, activity } from './activity.js';
-import type { ActivityOutcome, DoWork } from './activityRunner.js';
+import type { ActivityExecutor, ActivityOutcome } from './activityRunner.js';
 
 export const charge = activity<string, { amount: number }>(() => Promise.resolve('never asked'));
 
@@ -65,8 +65,8 @@ export interface ActivityRun extends ActivityCall {
 /** Returns a log, the activities that its leader has started, and a getter for the context. */
 export function createActivityLog(machine: object = order, options: object = {}) {
   const runs: ActivityRun[] = [];
-  const executor: DoWork = (_, call, done) => runs.push({ ...call, done });
-  const log = new Log(machine, { ...options, [doingWork]: executor });
+  const executor: ActivityExecutor = (_, call, done) => runs.push({ ...call, done });
+  const log = new Log(machine, { ...options, [activityExecutorOption]: executor });
   const context = () => log.state()!.context as { receipts: string[]; failures: unknown[] };
   return { log, runs, context };
 }

@@ -25,7 +25,7 @@ export interface ClaimedActivity {
 }
 
 /** Runs an activity and calls `done` once, asynchronously. `clock` is the server's clock. */
-export type DoWork = (
+export type ActivityExecutor = (
   work: ActivityWork,
   call: ActivityCall,
   done: (outcome: ActivityOutcome) => void,
@@ -44,7 +44,7 @@ interface RunningActivity {
 
 export class ActivityRunner {
   readonly #leaderContext: Office<SystemCommand>;
-  readonly #executor: DoWork;
+  readonly #executor: ActivityExecutor;
   readonly #getIndex: () => ActivityIndex;
   readonly #running = new Map<number, RunningActivity>();
   /** The activities whose claims are proposed but not applied yet. */
@@ -56,7 +56,7 @@ export class ActivityRunner {
   constructor(
     leaderContext: Office<SystemCommand>,
     getIndex: () => ActivityIndex,
-    executor: DoWork = promiseExecutor,
+    executor: ActivityExecutor = promiseExecutor,
   ) {
     this.#leaderContext = leaderContext;
     this.#getIndex = getIndex;
@@ -145,7 +145,7 @@ export class ActivityRunner {
   }
 }
 
-const promiseExecutor: DoWork = (work, call, done) => {
+const promiseExecutor: ActivityExecutor = (work, call, done) => {
   // A synchronous throw counts as a rejection.
   new Promise((resolve) => resolve(work(call))).then(
     (output) => done({ output }),

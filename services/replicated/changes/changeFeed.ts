@@ -4,7 +4,7 @@
  */
 import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
-import type { Unsubscribe, Update } from './watchable.js';
+import type { InstanceUpdate, Unsubscribe } from './watchable.js';
 import type { Watchers } from './watchers.js';
 
 /** The parts of a server's instances that watches read. */
@@ -14,7 +14,7 @@ export interface ChangeSource {
   /** The version of the machines to tag responses with. */
   readonly releaseTag: ReleaseTag;
   /** Returns the current state of an instance. */
-  updateOf(address: string): Update;
+  updateOf(address: string): InstanceUpdate;
 }
 
 /** Validates the version after which a watch resumes. Undefined requests the current state. */

@@ -9,7 +9,7 @@ import type { Instances } from '../instances.js';
 import { pack } from '../packing/pack.js';
 import { replicate } from '../replicate.js';
 import { counter } from './changesCounter.fixture.js';
-import type { Update } from './watchable.js';
+import type { InstanceUpdate } from './watchable.js';
 
 const query = { machine: 'm', key: 'k', watch: true } as const;
 
@@ -106,7 +106,7 @@ describe('a watcher that switches between servers', () => {
     const property = fc.property(fc.array(step, { maxLength: 80, size: 'max' }), (steps) => {
       const entries: Entry[] = [];
       const servers = [0, 1, 2].map(() => new Server(fresh, entries));
-      const [allUpdates, source] = [[] as Update[], new Server(fresh, entries)];
+      const [allUpdates, source] = [[] as InstanceUpdate[], new Server(fresh, entries)];
       source.instances.observe('m', 'k', (update) => allUpdates.push(update));
       const watcher = new Watcher(caseCounts);
       let at = 0;
@@ -201,7 +201,7 @@ class Watcher {
   }
 
   /** Checks the responses against the complete list of changes. */
-  check(allUpdates: readonly Update[]): void {
+  check(allUpdates: readonly InstanceUpdate[]): void {
     for (const { after, answer } of this.#responses) {
       const { version } = answer;
       if (after !== undefined) expect(version).toBeGreaterThanOrEqual(after);
@@ -228,7 +228,7 @@ class Watcher {
 }
 
 /** Converts an update to its wire form. */
-function toWireChange({ version, state, emitted, rejected }: Update): InstanceChange {
+function toWireChange({ version, state, emitted, rejected }: InstanceUpdate): InstanceChange {
   return {
     version,
     ...(state === undefined ? {} : { snapshot: state }),

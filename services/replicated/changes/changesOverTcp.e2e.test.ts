@@ -9,7 +9,7 @@ import { freePorts } from '../../../actors/transport/nodeFreePorts.fixture.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import { loopback } from '../../../actors/transport/tcp/nodeTcpPair.fixture.js';
 import { tcpTransport } from '../../../actors/transport/tcp/nodeTcpTransport.js';
-import { patienceMs } from '../../../properties/support/eventually.js';
+import { hangTimeoutMs } from '../../../properties/support/eventually.js';
 import { replicate } from '../replicate.js';
 
 const counter = setup({
@@ -23,7 +23,7 @@ const machines = replicate({ counter });
 type AnyServer = Server<any, any, any, any>;
 
 /** A long timeout for commands during restarts and under load. */
-const longTimeout = { timeoutMs: patienceMs };
+const longTimeout = { timeoutMs: hangTimeoutMs };
 
 const cleanups: (() => Promise<void>)[] = [];
 afterEach(async () => {

@@ -4,13 +4,18 @@ import type { Clock } from '../../../actors/time/clock.js';
 import type { InstanceChanges } from '../instanceCommand.js';
 import type { PackedState } from '../packing/packedState.js';
 import { type ActorConnection, subscribeToInstance } from './follow.js';
-import { type LocalQuery, localInstances, type Update, type Watchable } from './watchable.js';
+import {
+  type InstanceUpdate,
+  type LocalQuery,
+  localInstances,
+  type Watchable,
+} from './watchable.js';
 import { Watchers } from './watchers.js';
 
 const state: PackedState = { status: 'active', value: 'on', context: {} };
 const query = { machine: 'order', key: '1' };
 
-function update(version: number, overrides: Partial<Update> = {}): Update {
+function update(version: number, overrides: Partial<InstanceUpdate> = {}): InstanceUpdate {
   return { version, state, emitted: [], ...overrides };
 }
 
@@ -39,9 +44,9 @@ class FrozenClock implements Clock {
 class LocalServer implements ActorConnection, Watchable {
   readonly propose = () => {};
   readonly #watchers = new Watchers();
-  #current: Update;
+  #current: InstanceUpdate;
 
-  constructor(first: Update) {
+  constructor(first: InstanceUpdate) {
     this.#current = first;
   }
 
@@ -54,19 +59,19 @@ class LocalServer implements ActorConnection, Watchable {
 
   watch = () => Promise.reject(new Error('no'));
 
-  observe(machine: string, key: string, listener: (update: Update) => void) {
+  observe(machine: string, key: string, listener: (update: InstanceUpdate) => void) {
     listener(this.#current);
     return this.#watchers.add(`${machine}/${key}`, (_, update) => listener(update()));
   }
 
-  change(to: Update): void {
+  change(to: InstanceUpdate): void {
     this.#current = to;
     const text = to.state === undefined ? undefined : JSON.stringify(to.state);
     this.#watchers.notify({ ...to, address: 'order/1', text, rejected: undefined });
   }
 
   /** Simulates the installation of a snapshot. */
-  install(to: Update): void {
+  install(to: InstanceUpdate): void {
     this.#current = to;
     this.#watchers.notifyAll(to.version, () => to);
   }
@@ -74,7 +79,7 @@ class LocalServer implements ActorConnection, Watchable {
 
 function subscribe(connection: unknown) {
   const clock = new FrozenClock();
-  const seen: Update[] = [];
+  const seen: InstanceUpdate[] = [];
   const lost: RaftError[] = [];
   const cancel = subscribeToInstance(connection as ActorConnection, query, clock, {
     onUpdate: (received) => seen.push(received),

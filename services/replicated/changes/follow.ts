@@ -9,15 +9,20 @@ import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type {
-  InstanceAnswer,
   InstanceChange,
   InstanceChanges,
   InstanceQuery,
+  InstanceResult,
   InstanceView,
   ReleaseTag,
 } from '../instanceCommand.js';
 import { type Packed, unpack } from '../packing/pack.js';
-import { localInstances, type Unsubscribe, type Update, type Watchable } from './watchable.js';
+import {
+  type InstanceUpdate,
+  localInstances,
+  type Unsubscribe,
+  type Watchable,
+} from './watchable.js';
 
 /**
  * A server, cluster or client that runs replicated machines. A custom connection must forward the
@@ -26,7 +31,7 @@ import { localInstances, type Unsubscribe, type Update, type Watchable } from '.
 export interface ActorConnection {
   /** The connection's clock. Default: the system clock. */
   readonly clock?: Clock;
-  execute(command: never, options?: CallOptions): Promise<InstanceAnswer>;
+  execute(command: never, options?: CallOptions): Promise<InstanceResult>;
   query(query: never, options?: ReadOptions): Promise<InstanceView | undefined>;
   /** Resolves with {@link InstanceChanges} for a query with `watch`. */
   watch(query: never, options?: WatchOptions): Promise<unknown>;
@@ -37,7 +42,7 @@ const watchRetryDelayMs = 1_000;
 
 /** The callbacks run in a later event-loop tick, never while entries are being applied. */
 export interface Subscriber {
-  onUpdate(update: Update): void;
+  onUpdate(update: InstanceUpdate): void;
   /** Called when the connection has stopped. No updates follow. */
   onStopped(error: RaftError): void;
 }
@@ -71,8 +76,8 @@ export function subscribeToInstance(
 export function localStateOf(
   connection: ActorConnection,
   query: InstanceQuery,
-): Update | undefined {
-  let latest: Update | undefined;
+): InstanceUpdate | undefined {
+  let latest: InstanceUpdate | undefined;
   for (const watchable of localWatchables(connection, query)) {
     const cancel = watchable.observe(query.machine, query.key, (update) => {
       if (latest === undefined || latest.version < update.version) latest = update;
@@ -108,7 +113,7 @@ class UpdateQueue {
   readonly #subscriber: Subscriber;
   #version = -1;
   #instanceExists = false;
-  #pending: Update[] = [];
+  #pending: InstanceUpdate[] = [];
   #isClosed = false;
 
   constructor(clock: Clock, subscriber: Subscriber) {
@@ -116,7 +121,7 @@ class UpdateQueue {
     this.#subscriber = subscriber;
   }
 
-  put(update: Update): void {
+  put(update: InstanceUpdate): void {
     if (this.#isClosed || update.version <= this.#version) return;
     this.#version = update.version;
     const { isCompacted, ...withoutFlag } = update;
@@ -178,14 +183,14 @@ function longPoll(
   };
 }
 
-function updatesOf(response: InstanceChanges): readonly Update[] {
+function updatesOf(response: InstanceChanges): readonly InstanceUpdate[] {
   const { version, release } = response;
   const releaseTag = release === undefined ? {} : { release };
   if ('changes' in response) return response.changes.map((change) => updateOf(change, releaseTag));
   return [{ version, state: response.snapshot, emitted: [], isCompacted: true, ...releaseTag }];
 }
 
-function updateOf(change: InstanceChange, releaseTag: ReleaseTag): Update {
+function updateOf(change: InstanceChange, releaseTag: ReleaseTag): InstanceUpdate {
   const { version, snapshot: state, emitted = [], rejected } = change;
   const update = { version, state, emitted: emitted.map(unpackEvent), ...releaseTag };
   if (rejected === undefined) return update;

@@ -7,7 +7,7 @@ import type { PackedState } from '../packing/packedState.js';
 export type Unsubscribe = () => void;
 
 /** A notification of an instance's new state. */
-export interface Update extends ReleaseTag {
+export interface InstanceUpdate extends ReleaseTag {
   /** The number of this change among the changes to all instances. */
   readonly version: number;
   /** Undefined if the instance does not exist. */
@@ -27,7 +27,7 @@ export interface Watchable {
    * nothing. `listener` runs while entries are being applied, so it must not throw or call the
    * server.
    */
-  observe(machine: string, key: string, listener: (update: Update) => void): Unsubscribe;
+  observe(machine: string, key: string, listener: (update: InstanceUpdate) => void): Unsubscribe;
 }
 
 /**

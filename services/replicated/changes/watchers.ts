@@ -2,10 +2,10 @@
 
 import { parseState } from '../packing/packedState.js';
 import { type Change, ChangeRing } from './changeRing.js';
-import type { Unsubscribe, Update } from './watchable.js';
+import type { InstanceUpdate, Unsubscribe } from './watchable.js';
 
 /** `getUpdate` builds the update lazily. */
-export type ChangeListener = (version: number, getUpdate: () => Update) => void;
+export type ChangeListener = (version: number, getUpdate: () => InstanceUpdate) => void;
 
 export class Watchers {
   /** Records every change, whether or not it has listeners. */
@@ -34,7 +34,7 @@ export class Watchers {
   }
 
   /** Notifies all listeners after a snapshot has replaced the state at `version`. */
-  notifyAll(version: number, updateOf: (address: string) => Update): void {
+  notifyAll(version: number, updateOf: (address: string) => InstanceUpdate): void {
     this.recent.reset(version);
     for (const address of this.#byAddress.keys()) {
       const update = updateOf(address);
@@ -42,16 +42,16 @@ export class Watchers {
     }
   }
 
-  #notify(address: string, version: number, createUpdate: () => Update): void {
+  #notify(address: string, version: number, createUpdate: () => InstanceUpdate): void {
     const listeners = this.#byAddress.get(address);
     if (listeners === undefined) return;
-    let cached: Update | undefined;
+    let cached: InstanceUpdate | undefined;
     const getUpdate = () => (cached ??= createUpdate());
     for (const listener of listeners) listener(version, getUpdate);
   }
 }
 
-function updateOf({ version, text, emitted, rejected }: Change): Update {
+function updateOf({ version, text, emitted, rejected }: Change): InstanceUpdate {
   const state = text === undefined ? undefined : parseState(text);
   return { version, state, emitted, ...(rejected === undefined ? {} : { rejected }) };
 }

@@ -1,7 +1,7 @@
 /** Converts XState snapshots and errors to and from the JSON that instances store. */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from 'xstate';
-import { remembered } from '../../../machines/xstateInternals.js';
+import { historyStateIds } from '../../../machines/xstateInternals.js';
 import { limits } from '../sandbox/limits.js';
 import { type Packed, pack, unpack } from './pack.js';
 
@@ -17,7 +17,7 @@ export interface PackedState {
 }
 
 /** Builds an XState snapshot from a packed state. Throws if the machine lacks that state. */
-export function resolvedSnapshot(machine: AnyStateMachine, state: PackedState): AnyMachineSnapshot {
+export function resolveSnapshot(machine: AnyStateMachine, state: PackedState): AnyMachineSnapshot {
   const history = Object.entries(state.history ?? {}).map(([id, targets]) => [
     id,
     targets.map((target) => machine.getStateNodeById(target)),
@@ -42,7 +42,7 @@ export function packSnapshot(
     if (isActivity(id)) continue;
     throw new Error(`child actor ${id} would run on every server; do its work outside the machine`);
   }
-  const history = remembered(snapshot);
+  const history = historyStateIds(snapshot);
   return {
     status,
     value: value as Packed,

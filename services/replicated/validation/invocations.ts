@@ -1,6 +1,6 @@
 /** Lists the invocations in the states of a machine. */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
-import { implementationsOf, invokedBy } from '../../../machines/xstateInternals.js';
+import { implementationsOf, invokedSources } from '../../../machines/xstateInternals.js';
 import { type ActivityWork, activityFunctionOf } from '../activities/activity.js';
 
 export type Work = ActivityWork;
@@ -29,7 +29,7 @@ function invocationsUnder(
   node: AnyStateNode,
   actors: Readonly<Record<string, unknown>>,
 ): MachineInvocation[] {
-  const invoked = invokedBy(node);
+  const invoked = invokedSources(node);
   const direct = node.invoke.map(({ id, src, systemId }, index): MachineInvocation => {
     const source = src as string;
     const nameOrLogic = invoked[index];

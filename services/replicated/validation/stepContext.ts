@@ -45,7 +45,7 @@ export function random(): number {
 }
 
 /** Runs `step` with `now()` and `random()` bound to `context`. */
-export function onOccasion<T>(context: StepContext, step: () => T): T {
+export function withStepContext<T>(context: StepContext, step: () => T): T {
   const [outerContext, outerDrawCount] = [currentContext, drawCount];
   currentContext = context;
   drawCount = 0;

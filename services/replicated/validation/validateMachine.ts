@@ -6,14 +6,14 @@
 
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import {
+  type BuiltInFunction,
+  builtInActionTypes,
   implementationsOf,
+  isBuiltInAction,
   isInline,
-  isOwnAction,
   isPromiseLogic,
-  type Line,
-  linesByEvent,
-  type Made,
-  ownActions,
+  type TransitionDefinition,
+  transitionsByEvent,
 } from '../../../machines/xstateInternals.js';
 import { pack } from '../packing/pack.js';
 import { invocationsOf } from './invocations.js';
@@ -24,13 +24,16 @@ const emitInstead = 'emit() an event, and run the side effect in a listener';
 
 /** The built-in actions that cannot be replicated, each with a reason and a remedy. */
 const forbiddenActions: Readonly<Record<string, readonly [reason: string, remedy: string]>> = {
-  [ownActions.sendTo]: ['an event to an actor would stay on one server', useActivityInstead],
-  [ownActions.spawnChild]: [
+  [builtInActionTypes.sendTo]: [
+    'an event to an actor would stay on one server',
+    useActivityInstead,
+  ],
+  [builtInActionTypes.spawnChild]: [
     'a child actor runs on every server, and is lost at a restart',
     useActivityInstead,
   ],
-  [ownActions.stopChild]: ['there are no child actors', 'remove it'],
-  [ownActions.log]: ['every server would log it, and again at each replay', emitInstead],
+  [builtInActionTypes.stopChild]: ['there are no child actors', 'remove it'],
+  [builtInActionTypes.log]: ['every server would log it, and again at each replay', emitInstead],
 };
 
 /** Returns all problems of `machine`, which is to be replicated as `name`. */
@@ -95,21 +98,21 @@ class MachineValidator {
       for (const transition of transitions)
         this.#checkTransition(`${node.id}, on ${type}`, transition);
     }
-    for (const transition of (node.always ?? []) as readonly Line[])
+    for (const transition of (node.always ?? []) as readonly TransitionDefinition[])
       this.#checkTransition(`${node.id}, always`, transition);
     for (const child of Object.values(node.states)) this.#checkNode(child);
   }
 
-  #transitionsOf(node: AnyStateNode): ReadonlyMap<string, readonly Line[]> {
+  #transitionsOf(node: AnyStateNode): ReadonlyMap<string, readonly TransitionDefinition[]> {
     try {
-      return linesByEvent(node);
+      return transitionsByEvent(node);
     } catch (error) {
       this.#report(node.id, (error as Error).message, 'target an existing state');
       return new Map();
     }
   }
 
-  #checkTransition(location: string, { guard, actions, delay }: Line): void {
+  #checkTransition(location: string, { guard, actions, delay }: TransitionDefinition): void {
     if (delay !== undefined) this.#checkDelay(location, delay);
     if (guard !== undefined) this.#checkGuard(location, guard);
     this.#checkActions(location, actions);
@@ -123,22 +126,23 @@ class MachineValidator {
     const name = nameOf(action);
     const implementation = name === undefined ? action : this.#implementations.actions[name];
     if (implementation === undefined) return this.#reportMissing(location, 'action', name!);
-    const { type, delay } = implementation as Made;
-    if (!isOwnAction(implementation)) {
+    const { type, delay } = implementation as BuiltInFunction;
+    if (!isBuiltInAction(implementation)) {
       const label = name ?? ((implementation as { name?: string }).name || 'an inline action');
       const reason = `action ${label} is a plain function: it would run on every server`;
       return this.#report(location, reason, emitInstead);
     }
     const forbidden = forbiddenActions[String(type)];
     if (forbidden !== undefined) this.#report(location, ...forbidden);
-    if (type === ownActions.raise && delay !== undefined) this.#checkDelay(location, delay);
+    if (type === builtInActionTypes.raise && delay !== undefined) this.#checkDelay(location, delay);
   }
 
   #checkGuard(location: string, guard: unknown): void {
     const name = nameOf(guard);
     const implementation = name === undefined ? guard : this.#implementations.guards[name];
     if (implementation === undefined) return this.#reportMissing(location, 'guard', name!);
-    for (const part of (implementation as Made).guards ?? []) this.#checkGuard(location, part);
+    for (const part of (implementation as BuiltInFunction).guards ?? [])
+      this.#checkGuard(location, part);
   }
 
   /** XState treats an unknown named delay as no delay. */

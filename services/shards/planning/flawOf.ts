@@ -19,7 +19,7 @@ const fields: Readonly<Record<ShardsEvent['type'], Readonly<Record<string, Check
 type Check = (value: unknown) => boolean;
 
 /** Returns a one-line validation error, or undefined if the event is well-formed. */
-export function flawOf(event: unknown): string | undefined {
+export function validatePlanEvent(event: unknown): string | undefined {
   const { type } = (event ?? {}) as { readonly type?: string };
   if (typeof type !== 'string' || !Object.hasOwn(fields, type)) {
     const eventTypes = 'join, leave, move, locate and lose';

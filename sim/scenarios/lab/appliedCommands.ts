@@ -4,7 +4,7 @@
  */
 
 import { jsonCodec } from '../../../actors/applying/stateMachine.js';
-import type { Applied, Step } from '../../../actors/serverActor.js';
+import type { Applied, ServerStep } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../law.js';
 
@@ -69,11 +69,11 @@ export class AppliedCommands implements Watch {
     return this.#snapshotCount;
   }
 
-  started(server: ServerId, { after }: Step): string | undefined {
+  started(server: ServerId, { after }: ServerStep): string | undefined {
     return this.#resetTo(server, after.context.snapshot.base.index);
   }
 
-  step(server: ServerId, { effects }: Step): string | undefined {
+  step(server: ServerId, { effects }: ServerStep): string | undefined {
     for (const effect of effects) {
       if (effect.type === 'restore') return this.#resetTo(server, effect.base.index);
     }

@@ -7,7 +7,7 @@ import { assertThat, ScenarioFailed } from './scenarioFailed.js';
 import type { Task } from './task.js';
 
 /** The "election timeout" for which the labs' tests sleep, in ms. */
-export const electionMs = 1_000;
+export const labElectionTimeoutMs = 1_000;
 
 export class Lab extends LabCluster {
   /** The connected servers that consider themselves leader. */
@@ -73,7 +73,11 @@ export class Lab extends LabCluster {
    * given, returns undefined as soon as a server is in a later term.
    */
   wait(index: number, servers: number, term?: number): unknown {
-    for (let attempt = 0, ms = 10; attempt < 30; attempt++, ms = Math.min(2 * ms, electionMs)) {
+    for (
+      let attempt = 0, ms = 10;
+      attempt < 30;
+      attempt++, ms = Math.min(2 * ms, labElectionTimeoutMs)
+    ) {
       if (this.applied.serversAt(index) >= servers) return this.applied.commandAt(index);
       this.sleep(ms);
       const hasLaterTerm = this.numbers.some(

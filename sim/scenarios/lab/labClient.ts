@@ -2,8 +2,8 @@
 import { SessionClient } from '../../../actors/client/sessionClient.js';
 import type { CallOutcome } from '../../../machines/client/clientContext.js';
 import { ClientPort } from '../../clients/clientPort.js';
-import type { CommandName } from '../../law.js';
-import { rightClock } from '../../time/rightClock.js';
+import type { CommandId } from '../../law.js';
+import { exactClock } from '../../time/rightClock.js';
 import type { LabCluster } from './labCluster.js';
 import type { Task } from './task.js';
 
@@ -17,7 +17,7 @@ export class LabClient {
   readonly #client: number;
   readonly #session: SessionClient;
   /** The ids under which each pending command was sent, keyed by the identity of its bytes. */
-  readonly #commandIds = new Map<Uint8Array, CommandName[]>();
+  readonly #commandIds = new Map<Uint8Array, CommandId[]>();
 
   /** `client` must be unique within the cluster. For `beside`, see {@link ClientPort}. */
   constructor(lab: LabCluster, client: number, beside?: number) {
@@ -35,7 +35,7 @@ export class LabClient {
       },
       moved: () => observer.client({ type: 'moved', client }),
     });
-    this.#session = new SessionClient({ port, clock: rightClock(clock), settings: clientSettings });
+    this.#session = new SessionClient({ port, clock: exactClock(clock), settings: clientSettings });
   }
 
   /** Sends a request, and retries until it has an outcome or `timeoutMs` has passed. */
@@ -47,7 +47,7 @@ export class LabClient {
     let outcome: CallOutcome | undefined;
     if (kind === 'command') this.#commandIds.set(bytes, []);
     yield (resume) =>
-      this.#session.ask(kind, bytes, timeoutMs, (result) => {
+      this.#session.submit(kind, bytes, timeoutMs, (result) => {
         outcome = result;
         resume();
       });

@@ -2,7 +2,7 @@
 import { draw } from '../../chance.js';
 import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioFailed.js';
-import { type Running, startTask, type Task } from './task.js';
+import { startTask, type Task, type TaskHandle } from './task.js';
 
 /** A draw purpose that the simulator itself does not use. */
 const labPurpose = 100;
@@ -45,12 +45,12 @@ export abstract class LabTime {
   }
 
   /** Starts a task that runs concurrently with the scenario. */
-  spawn(task: Task<unknown>): Running {
+  spawn(task: Task<unknown>): TaskHandle {
     return startTask(this.clock, task);
   }
 
   /** Waits for all tasks to finish, which must happen within `withinMs`. */
-  join(tasks: readonly Running[], withinMs: number): void {
+  join(tasks: readonly TaskHandle[], withinMs: number): void {
     const deadlineMs = this.nowMs + withinMs;
     while (!tasks.every(({ isOver }) => isOver)) {
       assertThat(this.nowMs < deadlineMs, `tasks did not finish within ${withinMs} ms`);

@@ -7,12 +7,12 @@ export type Pause = number | ((resume: () => void) => void);
 export type Task<T = void> = Generator<Pause, T, void>;
 
 /** The handle of a started task. */
-export interface Running {
+export interface TaskHandle {
   readonly isOver: boolean;
 }
 
 /** Starts a task. An error that it throws propagates out of the clock's `step`. */
-export function startTask(clock: VirtualClock, task: Task<unknown>): Running {
+export function startTask(clock: VirtualClock, task: Task<unknown>): TaskHandle {
   const handle = { isOver: false };
   const advance = (): void => {
     const { done, value } = task.next();

@@ -2,7 +2,7 @@
  * CLUSTER and related commands, for cluster-aware clients that send each command to the leader of
  * its keys' group. This is optional: any process forwards any command.
  */
-import { joined, type Shards } from '../../../shards/shardRanges.js';
+import { coalesceRanges, type Shards } from '../../../shards/shardRanges.js';
 import { notAnInteger } from '../../protocol/errors.js';
 import { FieldReader } from '../../protocol/fields.js';
 import {
@@ -144,7 +144,7 @@ function nodesOf({ groups }: ClusterView): readonly RedisNode[] {
     const followedGroup = groups.find((group) =>
       group.processes.some(({ id }) => id === server.id),
     );
-    const slots = joined(ledGroups.flatMap((group) => group.slots));
+    const slots = coalesceRanges(ledGroups.flatMap((group) => group.slots));
     return {
       server,
       slots,
