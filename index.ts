@@ -4,7 +4,7 @@
  */
 
 export { fromReducer, type Reducer } from './actors/applying/fromReducer.js';
-export type { LeaveOffice, Office } from './actors/applying/office.js';
+export type { LeaveOffice, Office } from './actors/applying/leaderContext.js';
 export {
   type AppliedEntry,
   CannotApply,
@@ -15,13 +15,13 @@ export {
   type Surroundings,
 } from './actors/applying/stateMachine.js';
 export type { WatchLimits } from './actors/applying/watches.js';
+export type { CallOptions, WatchOptions } from './actors/client/asyncClient.js';
 export {
   type Client,
   type ClientOf,
   type ClientOptions,
   createClient,
 } from './actors/client/createClient.js';
-export type { CallOptions, WatchOptions } from './actors/client/promisingClient.js';
 export type { RequestPort } from './actors/client/sessionClient.js';
 export {
   type Cluster,
@@ -111,18 +111,19 @@ export type {
 } from './services/replicated/replicatedLogic.js';
 export { NotReplicable } from './services/replicated/validation/notReplicable.js';
 export { now, random } from './services/replicated/validation/stepContext.js';
-export { fromShardReducer, type ShardReducer } from './services/shards/fromShardReducer.js';
-export { moveShards, type ShardConnection, shardsAt } from './services/shards/moveShards.js';
-export type { ShardsEvent } from './services/shards/nextConfiguration.js';
-export type { ShardNeighbours } from './services/shards/planExchange.js';
-export { type PlanShardsOptions, planShards } from './services/shards/planning/planShards.js';
-export type { ShardHolder } from './services/shards/shardable.js';
+export type { ShardHolder } from './services/shardable/shardable.js';
 export {
   type Shardable,
   ShardElsewhere,
   type ShardObjection,
   type ShardPiece,
-} from './services/shards/shardable.js';
+} from './services/shardable/shardable.js';
+export type { ShardRange, Shards } from './services/shardable/shardRanges.js';
+export { fromShardReducer, type ShardReducer } from './services/shards/fromShardReducer.js';
+export { moveShards, type ShardConnection, shardsAt } from './services/shards/moveShards.js';
+export type { ShardsEvent } from './services/shards/nextConfiguration.js';
+export type { ShardNeighbours } from './services/shards/planExchange.js';
+export { type PlanShardsOptions, planShards } from './services/shards/planShards.js';
 export type { ShardCodec } from './services/shards/shardCodec.js';
 export type { ShardConfiguration, ShardGroups } from './services/shards/shardConfiguration.js';
 export {
@@ -130,12 +131,11 @@ export {
   type ShardedStateMachine,
   sharded,
 } from './services/shards/sharded.js';
-export type { ShardOrder, ShardVerdict } from './services/shards/shardOrder.js';
-export type { ShardRange, Shards } from './services/shards/shardRanges.js';
-export type { OpenMove, ShardStatus } from './services/shards/shardStatus.js';
 export {
   ShardedClient,
   type ShardedClientOptions,
   TransactionRefused,
-} from './services/transactions/shardedClient.js';
+} from './services/shards/shardedClient.js';
+export type { ShardOrder, ShardVerdict } from './services/shards/shardOrder.js';
+export type { OpenMove, ShardStatus } from './services/shards/shardStatus.js';
 export type { TransactionCodec } from './services/transactions/transactionCodec.js';

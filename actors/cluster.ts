@@ -5,7 +5,7 @@
 import type { ServerId } from '../machines/entry.js';
 import type { Settings } from '../machines/settings.js';
 import { type Codec, jsonCodec, type MakeStateMachine } from './applying/stateMachine.js';
-import { AsyncClient, type CallOptions, type WatchOptions } from './client/promisingClient.js';
+import { AsyncClient, type CallOptions, type WatchOptions } from './client/asyncClient.js';
 import type { RequestPort } from './client/sessionClient.js';
 import { mostAdvancedLog, requestMembersChange } from './membership/changeMembers.js';
 import type { Inspect } from './observing/inspectFeed.js';

@@ -13,7 +13,7 @@ import {
   type StateMachine,
 } from './applying/stateMachine.js';
 import type { WatchLimits } from './applying/watches.js';
-import { AsyncClient, type CallOptions, type WatchOptions } from './client/promisingClient.js';
+import { AsyncClient, type CallOptions, type WatchOptions } from './client/asyncClient.js';
 import type { RequestPort } from './client/sessionClient.js';
 import type { MembersChange } from './membersFormat.js';
 import { type ChangeOptions, requestMembersChange } from './membership/changeMembers.js';
@@ -37,7 +37,7 @@ export {
   foundServer,
   type JoinOptions,
   joinServer,
-} from './founding.js';
+} from './bootstrap.js';
 export type { ChangeOptions } from './membership/changeMembers.js';
 export type { RaftEvent } from './observing/raftEvents.js';
 

@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeConfiguration } from '../machines/configuration.js';
 import { roleOf } from '../machines/server.js';
-import { ActorHarness, clusterId, stateMachineOf } from '../properties/support/actorStage.js';
+import { ActorHarness, clusterId, stateMachineOf } from '../properties/support/actorHarness.js';
 import { appendEntries, entry, requestVote } from '../properties/support/script.js';
 import type { LogStore } from './store/logStore.js';
 import { memoryStore } from './store/memoryStore.js';

@@ -1,7 +1,7 @@
 /** Tests a server whose wall clock is wrong. */
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
-import { ActorHarness } from '../properties/support/actorStage.js';
+import { ActorHarness } from '../properties/support/actorHarness.js';
 import { ManualClock } from '../properties/support/manualClock.js';
 import { appendEntries } from '../properties/support/script.js';
 

@@ -1,11 +1,11 @@
 /** Tests three server actors with an in-memory network and write-ahead logs on simulated disks. */
 import { describe, expect, it } from 'vitest';
 import { proposal, type ServerId } from '../machines/entry.js';
-import { clusterId, stateMachineOf } from '../properties/support/actorStage.js';
+import { clusterId, stateMachineOf } from '../properties/support/actorHarness.js';
 import { ManualClock } from '../properties/support/manualClock.js';
-import { serverRandom } from '../sim/chance.js';
 import { SectorDisk } from '../sim/disks/disk.js';
-import { bootstrapStore } from './founding.js';
+import { serverRandom } from '../sim/random.js';
+import { bootstrapStore } from './bootstrap.js';
 import type { EntryOutcome } from './outcome.js';
 import { ServerActor } from './serverActor.js';
 import { walStore } from './store/wal/walStore.js';

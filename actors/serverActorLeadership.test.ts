@@ -4,7 +4,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { proposal } from '../machines/entry.js';
-import { ActorHarness } from '../properties/support/actorStage.js';
+import { ActorHarness } from '../properties/support/actorHarness.js';
 import { appendEntries, appended, entry, requestVote } from '../properties/support/script.js';
 
 const uncommittedBytesMax = 100;

@@ -4,7 +4,7 @@ import {
   ActorHarness,
   type ActorHarnessOptions,
   stateMachineOf,
-} from '../properties/support/actorStage.js';
+} from '../properties/support/actorHarness.js';
 import { appendEntries, appended, conflicted } from '../properties/support/script.js';
 
 /**

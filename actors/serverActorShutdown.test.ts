@@ -2,7 +2,7 @@
 import type { Subject } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { InvariantBroken } from '../machines/invariant.js';
-import { ActorHarness, stateMachineOf } from '../properties/support/actorStage.js';
+import { ActorHarness, stateMachineOf } from '../properties/support/actorHarness.js';
 import { appendEntries, requestVote } from '../properties/support/script.js';
 import { memoryNetwork } from './transport/memoryTransport.js';
 

@@ -3,9 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { decodeConfiguration } from '../machines/configuration.js';
 import type { LogBase } from '../machines/log.js';
 import type { InstallSnapshotRequest } from '../machines/messages.js';
-import { type ActorHarness, listHarness } from '../properties/support/actorStage.js';
+import { type ActorHarness, listHarness } from '../properties/support/actorHarness.js';
 import { appendEntries } from '../properties/support/script.js';
-import { firstEntry } from './founding.js';
+import { firstEntry } from './bootstrap.js';
 import { encodeSnapshot } from './snapshots/snapshotFormat.js';
 
 const configuration = decodeConfiguration(1, firstEntry({ S1: 'S1', S2: 'S2', S3: 'S3' }).bytes);

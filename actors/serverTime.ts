@@ -6,8 +6,8 @@ import type { ServerEvent } from '../machines/context.js';
 import type { RaftEvent } from './observing/raftEvents.js';
 import type { Random } from './random.js';
 import type { Clock } from './time/clock.js';
-import { ClusterTime } from './time/heardTime.js';
-import { DelayMeter } from './time/paceMeter.js';
+import { ClusterTime } from './time/clusterTime.js';
+import { DelayMeter } from './time/delayMeter.js';
 import { type SteadyClock, steadyClock } from './time/steadyClock.js';
 import { Timers } from './time/timers.js';
 

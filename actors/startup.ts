@@ -5,7 +5,7 @@
 
 import { noSnapshot, type Snapshot } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
-import { recoveredConfiguration, recoveredFingerprint } from './founding.js';
+import { recoveredConfiguration, recoveredFingerprint } from './bootstrap.js';
 import type { MembershipManager } from './membership/members.js';
 import { asError, RaftError } from './raftError.js';
 import type { Snapshots } from './snapshots/snapshots.js';

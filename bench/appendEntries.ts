@@ -3,7 +3,7 @@
  * entry.
  */
 
-import { firstEntry } from '../actors/founding.js';
+import { firstEntry } from '../actors/bootstrap.js';
 import { noSnapshot } from '../machines/context.js';
 import type { Entry } from '../machines/entry.js';
 import { logStart } from '../machines/log.js';

@@ -13,7 +13,7 @@ import type { StartOptions } from './cluster/startCluster.js';
 import type { StatusOptions } from './cluster/status.js';
 import type { TransferOptions } from './cluster/transfer.js';
 import type { DiagramOptions } from './diagram/diagram.js';
-import type { MapReduceInvocation } from './mapReduce/mapReduceOrders.js';
+import type { MapReduceInvocation } from './mapReduce/mapReduceOptions.js';
 import type { CheckOptions } from './simulator/check.js';
 import type { ExploreOptions } from './simulator/explore.js';
 import type { MergeOptions } from './simulator/merge.js';

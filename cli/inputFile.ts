@@ -2,7 +2,7 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { likelyEncoding } from '../actors/textEncoding.js';
 import { BadInput } from '../sim/format/parseJson.js';
-import { CliError } from './refusal.js';
+import { CliError } from './cliError.js';
 import { verdictCodes } from './simulator/campaignReport.js';
 
 /** The default size limit: 16 MiB. */

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { CommanderError } from 'commander';
-import { addErrorLocation } from '../services/mapReduce/node/nodeThrownPlace.js';
+import { addErrorLocation } from '../services/mapReduce/loading/nodeErrorLocation.js';
 import type { Actions } from './actions.js';
+import { CliError } from './cliError.js';
 import { program } from './program.js';
-import { CliError } from './refusal.js';
 
 const exitCode = { failed: 1, badUsage: 2 } as const;
 

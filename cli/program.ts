@@ -8,7 +8,7 @@ import type { InitOptions } from './cluster/init.js';
 import type { KeyOptions } from './cluster/keyCommands.js';
 import { addMemberCommands } from './cluster/members/memberCommands.js';
 import type { RecoverOptions } from './cluster/members/recover.js';
-import { addServerProtection, assertServerTls } from './cluster/protection.js';
+import { addServerProtection, assertServerTls } from './cluster/securityOptions.js';
 import type { ServeOptions } from './cluster/serve.js';
 import {
   addBootstrapOption,
@@ -39,7 +39,7 @@ import {
   serversMax,
   serversValue,
 } from './optionValues.js';
-import { addSimulatorCommands } from './simulator/simulatingCommands.js';
+import { addSimulatorCommands } from './simulator/simulatorCommands.js';
 
 export type { Actions } from './actions.js';
 

@@ -9,7 +9,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { eventually } from '../properties/support/eventually.js';
-import { triesAll } from '../properties/support/extent.js';
+import { triesAll } from '../properties/support/sampling.js';
 import { type Block, commandsOf, documentBlocks } from './documentBlocks.fixture.js';
 import { ShellPage } from './shellPage.fixture.js';
 

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../actors/transport/nodeFreePorts.fixture.js';
-import { sampleOf } from '../properties/support/extent.js';
+import { sampleOf } from '../properties/support/sampling.js';
 import { parseHistory } from '../sim/format/historyFormat.js';
 import { parseSchedule } from '../sim/format/scheduleFormat.js';
 import { type Block, documentBlocks, expectedOutput } from './documentBlocks.fixture.js';

@@ -1,7 +1,5 @@
 /** `raftchart/kv`: the key-value service, its Redis front end, and its client (`Clerk`). */
 export { Clerk, type ClerkConnection, KvError } from '../services/kv/clerk.js';
-export type { KvReport } from '../services/kv/kvReport.js';
-export type { KvGroupOptions, KvServerOptions } from '../services/kv/kvServerOptions.js';
 export {
   type FolderContent,
   foundKvServer,
@@ -13,6 +11,8 @@ export {
   kvServer,
   type Notice,
 } from '../services/kv/nodeKvServer.js';
+export type { KvReport } from '../services/kv/server/kvReport.js';
+export type { KvGroupOptions, KvServerOptions } from '../services/kv/server/kvServerOptions.js';
 export {
   bytesCodec,
   type KvStateMachine,

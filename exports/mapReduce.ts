@@ -11,7 +11,7 @@ export {
   type Output,
   type Pairs,
   type Parameters,
-} from '../services/mapReduce/app.js';
+} from '../services/mapReduce/job/app.js';
 export {
   type Assignment,
   type Perform,

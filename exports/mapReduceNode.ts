@@ -8,13 +8,13 @@
 export type { JobPlan } from '../services/mapReduce/job/jobPlan.js';
 export type { JobProgress, LeftOut } from '../services/mapReduce/job/jobProgress.js';
 export { JobRefused } from '../services/mapReduce/job/jobRefused.js';
+export { AppRefused } from '../services/mapReduce/loading/nodeLoadApp.js';
 export { cancelJob } from '../services/mapReduce/node/nodeCancelJob.js';
 export {
   connectTo,
   type Entrance,
   type JobsConnection,
-} from '../services/mapReduce/node/nodeEntrance.js';
-export { AppRefused } from '../services/mapReduce/node/nodeLoadApp.js';
+} from '../services/mapReduce/node/nodeConnect.js';
 export {
   JobCancelled,
   JobFailed,

@@ -72,7 +72,7 @@ export {
   waitersMax,
 } from '../services/recipes/semaphore.js';
 export { type ShardController, shardsOf } from '../services/recipes/shardsOf.js';
+export { ownerOf, type ShardRange } from '../services/shardable/shardRanges.js';
 export type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 export type { ShardConfiguration } from '../services/shards/shardConfiguration.js';
-export { ownerOf, type ShardRange } from '../services/shards/shardRanges.js';
 export { type ShardsContext, shards } from '../services/shards/shards.js';

@@ -2,9 +2,9 @@
 import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
-import { exchangeMessages } from '../properties/support/conversation.js';
+import { exchangeMessages } from '../properties/support/exchangeMessages.js';
 import { conflicted } from '../properties/support/script.js';
-import type { StartServer } from '../properties/support/stage.js';
+import type { StartServer } from '../properties/support/serverHarness.js';
 import type { Message } from './messages.js';
 
 /** Figure 7: the leader's log when it is elected in term 8. */

@@ -12,7 +12,7 @@ import {
   logOfTerms,
   members,
 } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

@@ -1,9 +1,9 @@
 /** When a leader may commit an entry, and how followers learn of it (§5.3, §5.4.2, Figure 8). */
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
-import { exchangeMessages } from '../properties/support/conversation.js';
+import { exchangeMessages } from '../properties/support/exchangeMessages.js';
 import { appendEntries, appended, conflicted, fiveServers } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/serverHarness.js';
 
 const acknowledge = (s1: ServerHarness, from: string, match: number) =>
   s1.receives(appended({ from, term: s1.context.currentTerm, match }));

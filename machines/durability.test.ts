@@ -11,7 +11,7 @@ import {
   requestVote,
   vote,
 } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/serverHarness.js';
 
 const awaitedWrites = (s1: ServerHarness) => [...new Set(s1.sends.map(({ awaits }) => awaits))];
 const writeNumbers = (s1: ServerHarness) => s1.writes.map(({ number }) => number);

@@ -11,7 +11,7 @@ import {
   requestVote,
   vote,
 } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 const retryTimer = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };

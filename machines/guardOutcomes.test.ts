@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstEntry } from '../actors/founding.js';
+import { firstEntry } from '../actors/bootstrap.js';
 import { noSnapshot } from './context.js';
 import { withGuardOutcomes } from './guardOutcomes.js';
 import { logStart } from './log.js';

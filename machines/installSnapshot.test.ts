@@ -15,7 +15,7 @@ import {
   followerOfThree,
   requestedChunks,
   snapshotChunk,
-} from '../properties/support/snapshotScenes.js';
+} from '../properties/support/snapshotFixtures.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

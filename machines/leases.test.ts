@@ -15,7 +15,7 @@ import {
   requestPreVote,
   requestVote,
 } from '../properties/support/script.js';
-import type { ServerHarness, StartServer } from '../properties/support/stage.js';
+import type { ServerHarness, StartServer } from '../properties/support/serverHarness.js';
 
 const leaseReads = { leaseReads: true };
 

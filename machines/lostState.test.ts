@@ -8,7 +8,7 @@ import {
   entriesAfter,
   installSnapshot,
 } from '../properties/support/script.js';
-import { progressOf2, sendingTo2 } from '../properties/support/snapshotScenes.js';
+import { progressOf2, sendingTo2 } from '../properties/support/snapshotFixtures.js';
 import type { Entry } from './entry.js';
 
 const twoLeaders: Cases = {

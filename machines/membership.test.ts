@@ -11,7 +11,7 @@ import {
   requestVote,
   vote,
 } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/serverHarness.js';
 import { encodeConfiguration } from './configuration.js';
 import { proposal } from './entry.js';
 

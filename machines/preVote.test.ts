@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { appendEntries, fiveServers, preVote } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 const retryTimer = { type: 'setTimer', timer: 'election', minMs: 20, maxMs: 120 };

@@ -7,12 +7,12 @@ import type { EventOf, ServerContext, ServerEvent, ServerInput } from './context
 import type { Effect } from './effects.js';
 import type { Message } from './messages.js';
 import { rule } from './rule.js';
-import * as membership from './rules/changing.js';
 import * as election from './rules/election.js';
 import * as following from './rules/following.js';
 import * as leading from './rules/leading.js';
+import * as membership from './rules/membership.js';
 import { noteSaved } from './rules/persistence.js';
-import * as reading from './rules/reading.js';
+import * as reading from './rules/reads.js';
 import * as snapshots from './rules/snapshots.js';
 import * as terms from './rules/terms.js';
 import * as transfer from './rules/transfer.js';

@@ -11,7 +11,7 @@ import {
   logOfTerms,
   members,
 } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/serverHarness.js';
 
 /** Returns the round numbers of the requests sent in the last step. */
 const roundsSent = (s1: ServerHarness) =>

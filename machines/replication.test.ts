@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { appended, conflicted } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/serverHarness.js';
 import { proposal } from './entry.js';
 
 /** Returns the entry indexes sent to a server, one list per message. */

@@ -15,7 +15,7 @@ import {
   noTrailingEntries,
   progressOf2,
   sendingTo2,
-} from '../properties/support/snapshotScenes.js';
+} from '../properties/support/snapshotFixtures.js';
 
 const starting: Cases = {
   'a follower that needs compacted entries gets the snapshot (§7)': (start) => {

@@ -10,7 +10,7 @@ import {
   requestPreVote,
   requestVote,
 } from '../properties/support/script.js';
-import type { ServerHarness } from '../properties/support/stage.js';
+import type { ServerHarness } from '../properties/support/serverHarness.js';
 
 const electionTimers = (minMs: number, maxMs: number) => [
   { type: 'setTimer', timer: 'election', minMs, maxMs },

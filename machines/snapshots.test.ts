@@ -15,7 +15,7 @@ import {
   leaderOfTen,
   noTrailingEntries,
   sendingTo2,
-} from '../properties/support/snapshotScenes.js';
+} from '../properties/support/snapshotFixtures.js';
 
 const compacting: Cases = {
   'a snapshot removes the entries that it covers (§7)': (start) => {

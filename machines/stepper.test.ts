@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createActor, enqueueActions } from 'xstate';
-import { type EventBuilder, eventHistories } from '../properties/support/happenings.js';
+import { type EventBuilder, eventHistories } from '../properties/support/eventHistories.js';
 import { appendEntries, entry, logOfTerms } from '../properties/support/script.js';
 import { noSnapshot, type ServerInput } from './context.js';
 import type { Effect } from './effects.js';

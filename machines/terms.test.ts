@@ -11,7 +11,7 @@ import {
   requestVote,
   vote,
 } from '../properties/support/script.js';
-import type { ServerHarness, StartServer } from '../properties/support/stage.js';
+import type { ServerHarness, StartServer } from '../properties/support/serverHarness.js';
 import type { Message } from './messages.js';
 
 /** Factories for a server in each role and substate, in term 4. */

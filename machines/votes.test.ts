@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { type Cases, runCases } from '../properties/support/cases.js';
 import { requestPreVote, requestVote } from '../properties/support/script.js';
-import type { ServerHarness, StartServer } from '../properties/support/stage.js';
+import type { ServerHarness, StartServer } from '../properties/support/serverHarness.js';
 
 const electionTimer = { type: 'setTimer', timer: 'election', minMs: 200, maxMs: 400 };
 

@@ -3,7 +3,7 @@
  * situation that never occurs without faults, or expose a known bug.
  */
 import { describe, expect, it } from 'vitest';
-import * as reading from '../machines/rules/reading.js';
+import * as reading from '../machines/rules/reads.js';
 import { SectorDisk } from '../sim/disks/disk.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import type { Schedule } from '../sim/schedule.js';
@@ -15,7 +15,7 @@ import { mutantSchedules } from './mutants/mutantSchedules.js';
 import { type Campaign, campaign } from './search/campaign.js';
 import { play } from './search/play.js';
 import { faultKinds, type Schedules, schedules } from './search/schedules.js';
-import { sampleOf, triesAll } from './support/extent.js';
+import { sampleOf, triesAll } from './support/sampling.js';
 
 /** The kinds that cause no such situation in a short campaign, each with the reason. */
 const exceptions: Partial<Readonly<Record<FaultKind, string>>> = {

@@ -6,7 +6,6 @@
 import { describe, expect, it } from 'vitest';
 import { backTracking } from '../machines/backTracking.test.js';
 import { candidate } from '../machines/candidate.js';
-import { changes } from '../machines/changing.test.js';
 import { checkQuorum } from '../machines/checkQuorum.test.js';
 import { commitment } from '../machines/commitment.test.js';
 import { initialContext } from '../machines/context.js';
@@ -19,6 +18,7 @@ import { installSnapshots } from '../machines/installSnapshot.test.js';
 import { leader } from '../machines/leader.js';
 import { leases } from '../machines/leases.test.js';
 import { membership } from '../machines/membership.test.js';
+import { changes } from '../machines/membershipChanges.test.js';
 import { preCandidate } from '../machines/preCandidate.js';
 import { preVotes } from '../machines/preVote.test.js';
 import { raft, updateTerm } from '../machines/raft.js';
@@ -27,15 +27,15 @@ import { replication } from '../machines/replication.test.js';
 import { sendingSnapshots } from '../machines/sendingSnapshots.test.js';
 import { type Role, server } from '../machines/server.js';
 import { slowServers } from '../machines/slowServers.test.js';
-import { snapshotChunks } from '../machines/snapshotPieces.test.js';
+import { snapshotChunks } from '../machines/snapshotChunks.test.js';
 import { snapshots } from '../machines/snapshots.test.js';
 import { stickiness } from '../machines/stickiness.test.js';
-import { takingOver } from '../machines/takingOver.test.js';
 import { terms } from '../machines/terms.test.js';
 import { timers } from '../machines/timers.test.js';
 import { transfers } from '../machines/transfer.test.js';
+import { takingOver } from '../machines/transferTarget.test.js';
 import { votes } from '../machines/votes.test.js';
-import { redundantParts } from './mutants/notNeeded.js';
+import { redundantParts } from './mutants/redundantParts.js';
 import type { Cases } from './support/cases.js';
 import {
   type ChartMutant,
@@ -45,8 +45,8 @@ import {
   withoutOneField,
   withoutOnePart,
 } from './support/chartMutants.js';
-import { sampleOf, triesAll } from './support/extent.js';
-import { ServerHarness, type ServerSetup, type StartServer } from './support/stage.js';
+import { sampleOf, triesAll } from './support/sampling.js';
+import { ServerHarness, type ServerSetup, type StartServer } from './support/serverHarness.js';
 
 const roles: Readonly<Record<Role, StateConfig>> = { follower, preCandidate, candidate, leader };
 

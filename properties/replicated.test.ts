@@ -4,8 +4,11 @@ import { describe, expect, it } from 'vitest';
 import { assign, emit, raise, setup } from 'xstate';
 import type { Applied } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
-import type { InstanceCommand, InstanceResult } from '../services/replicated/instanceCommand.js';
 import { replicate } from '../services/replicated/replicate.js';
+import type {
+  InstanceCommand,
+  InstanceResult,
+} from '../services/replicated/state/instanceCommand.js';
 import { now, random } from '../services/replicated/validation/stepContext.js';
 import type { Law, Watch } from '../sim/law.js';
 import { lawsFor } from './laws/allLaws.js';

@@ -6,14 +6,14 @@ import { jsonCodec } from '../actors/applying/stateMachine.js';
 import { WatchRequests } from '../actors/client/watchRequests.js';
 import type { ServerId } from '../machines/entry.js';
 import type { InstanceUpdate } from '../services/replicated/changes/watchable.js';
-import type { InstanceChanges } from '../services/replicated/instanceCommand.js';
 import type { Instances } from '../services/replicated/instances.js';
 import { pack } from '../services/replicated/packing/pack.js';
 import { replicate } from '../services/replicated/replicate.js';
+import type { InstanceChanges } from '../services/replicated/state/instanceCommand.js';
 import { ClientPort } from '../sim/clients/clientPort.js';
 import { benign, type Schedule } from '../sim/schedule.js';
 import { Simulation } from '../sim/simulation.js';
-import { exactClock } from '../sim/time/rightClock.js';
+import { exactClock } from '../sim/time/exactClock.js';
 import { schedules } from './search/schedules.js';
 
 const lamp = setup({

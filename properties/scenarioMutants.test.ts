@@ -11,7 +11,7 @@ import type { Entry } from '../machines/entry.js';
 import { rule } from '../machines/rule.js';
 import * as following from '../machines/rules/following.js';
 import * as leading from '../machines/rules/leading.js';
-import * as reading from '../machines/rules/reading.js';
+import * as reading from '../machines/rules/reads.js';
 import { type KvCommand, kvMachine } from '../sim/scenarios/lab/kvMachine.js';
 import { playScenario } from '../sim/scenarios/lab/playScenario.js';
 import type { Scenario } from '../sim/scenarios/scenario.js';

@@ -11,7 +11,7 @@ import { ShardTable } from '../services/shards/shardTable.js';
 import { type Mutant, withMutant } from './mutants/mutant.js';
 import { playShardScenario } from './shardScenarios/lab/playShardScenario.js';
 import { shardScenarios } from './shardScenarios/shardScenarios.js';
-import { triesAll } from './support/extent.js';
+import { triesAll } from './support/sampling.js';
 
 interface ScenarioMutant extends Required<Pick<Mutant, 'part'>> {
   /** `npm test` plays the first row, and `npm run test:all` plays all. */

@@ -5,21 +5,20 @@
  */
 
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
-import { bootstrapStore, randomStoreId } from '../actors/founding.js';
+import { bootstrapStore, randomStoreId } from '../actors/bootstrap.js';
 import type { RaftErrorCode } from '../actors/raftError.js';
 import { Router } from '../actors/routing/router.js';
 import { ServerActor, type ServerStep } from '../actors/serverActor.js';
 import { memoryNetwork } from '../actors/transport/memoryTransport.js';
 import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';
-import { draw, purposes, serverRandom } from './chance.js';
 import { ActiveDiskFaults } from './disks/activeDiskFaults.js';
 import { SectorDisk } from './disks/disk.js';
 import type { DiskImage, DiskOperation } from './disks/diskRules.js';
 import { DataFolder, type FolderContents } from './disks/folder.js';
 import { watchLog } from './disks/watchLog.js';
 import { type Heal, nothingToHeal } from './faults/heal.js';
-import { addOneShotFault, type OnFaultEffect } from './faults/lasting.js';
+import { addOneShotFault, type OnFaultEffect } from './faults/overlappingFaults.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import {
   type HostResources,
@@ -29,6 +28,7 @@ import {
   requestTimeoutMs,
   watchOptions,
 } from './processOptions.js';
+import { draw, purposes, serverRandom } from './random.js';
 import type { Operation } from './run.js';
 import type { SimulatedServer } from './simulatedServer.js';
 import { LocalTime } from './time/localTime.js';

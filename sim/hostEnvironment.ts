@@ -4,7 +4,7 @@ import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js
 import type { ServerStep } from '../actors/serverActor.js';
 import type { ServerId } from '../machines/entry.js';
 import type { server as serverMachine } from '../machines/server.js';
-import type { Deed } from './faults/deed.js';
+import type { Deed } from './faults/trigger.js';
 import type { Network } from './network/network.js';
 import type { Observer } from './observer.js';
 import type { Operation, Refusal } from './run.js';

@@ -2,7 +2,7 @@
  * Tracks cluster membership from the servers' logs. The simulator needs the possible quorums to
  * decide which faults are survivable and when progress can be expected.
  */
-import { activeConfigurations } from '../actors/membership/reach.js';
+import { activeConfigurations } from '../actors/membership/peers.js';
 import { type Configuration, noConfiguration } from '../machines/configuration.js';
 import type { ServerContext } from '../machines/context.js';
 import type { ServerId } from '../machines/entry.js';

@@ -5,7 +5,7 @@
  */
 import { Subject, type Subscription } from 'rxjs';
 import { jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
-import { AsyncClient, type CallOptions } from '../actors/client/promisingClient.js';
+import { AsyncClient, type CallOptions } from '../actors/client/asyncClient.js';
 import type { ClusterChange } from '../actors/cluster.js';
 import {
   type ChangeOptions,
@@ -22,7 +22,7 @@ import { lawsFor } from '../properties/laws/allLaws.js';
 import { benign } from '../sim/schedule.js';
 import { leaderOf } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
-import { exactClock } from '../sim/time/rightClock.js';
+import { exactClock } from '../sim/time/exactClock.js';
 import { ClusterPort } from './clusterPort.js';
 import { InjectedFaults } from './injectedFaults.js';
 import { TimeKeeper } from './timeKeeper.js';

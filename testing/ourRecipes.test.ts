@@ -8,9 +8,9 @@ import { type CronContext, type CronEvent, cron } from '../services/recipes/cron
 import { map } from '../services/recipes/map.js';
 import { type QueueEvent, queue } from '../services/recipes/queue.js';
 import { type SemaphoreEvent, semaphore } from '../services/recipes/semaphore.js';
+import { isOwnedBy } from '../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../services/shards/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../services/shards/shardConfiguration.js';
-import { isOwnedBy } from '../services/shards/shardRanges.js';
 import { shards } from '../services/shards/shards.js';
 import { hostedSut, logTimeMs } from './hostedSut.fixture.js';
 import { testPaths } from './testPaths.js';

@@ -1,9 +1,12 @@
 /** Model-based tests of the charts for shard moves and cross-group transactions. */
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
-import { type RebalanceEvent, rebalanceMachine } from '../services/shards/giving.js';
-import { moveMachine } from '../services/shards/move.js';
-import { type CoordinatorEvent, coordinatorMachine } from '../services/transactions/transaction.js';
+import { moveMachine } from '../services/shards/moveMachine.js';
+import { type RebalanceEvent, rebalanceMachine } from '../services/shards/rebalanceMachine.js';
+import {
+  type CoordinatorEvent,
+  coordinatorMachine,
+} from '../services/transactions/coordinatorMachine.js';
 import { testPaths } from './testPaths.js';
 
 describe('a shard move', () => {

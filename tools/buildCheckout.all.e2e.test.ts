@@ -12,7 +12,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TempWorkspace } from '../cli/commandRun.fixture.js';
-import { triesAll } from '../properties/support/extent.js';
+import { triesAll } from '../properties/support/sampling.js';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const compilerOptions = {

@@ -13,8 +13,8 @@ import { allLaws } from '../properties/laws/allLaws.js';
 import { allMutants } from '../properties/mutants/allMutants.js';
 import { type Found, search } from '../properties/search/assertLaws.js';
 import { filmCase } from '../properties/search/filmCase.js';
-import { triggerDescriptions } from '../sim/faults/deed.js';
 import type { FaultWindow } from '../sim/faults/fault.js';
+import { triggerDescriptions } from '../sim/faults/trigger.js';
 import type { Law } from '../sim/law.js';
 import { type LogMark, toSvg } from '../sim/page/toSvg.js';
 

@@ -6,7 +6,10 @@
 import { register } from 'node:module';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
-import type { MutantSearchOptions, MutantSearchResult } from '../properties/mutants/hunt.js';
+import type {
+  MutantSearchOptions,
+  MutantSearchResult,
+} from '../properties/mutants/mutantSearch.js';
 
 /** The request that the parent sends to a mutant's process. */
 export interface MutantSearchRequest {
@@ -23,10 +26,10 @@ async function handleRequest({
 }: MutantSearchRequest): Promise<MutantSearchResult> {
   register('../properties/mutants/nodeMutantLoad.js', import.meta.url, { data: sources });
   const { allMutants } = await import('../properties/mutants/allMutants.js');
-  const { hunt } = await import('../properties/mutants/hunt.js');
+  const { searchMutant } = await import('../properties/mutants/mutantSearch.js');
   const mutant = allMutants.find((candidate) => candidate.id === id);
   if (mutant === undefined) throw new Error(`there is no mutant ${id}`);
-  return hunt(mutant, { ...search, nowMs: () => performance.now() });
+  return searchMutant(mutant, { ...search, nowMs: () => performance.now() });
 }
 
 // Exit if the parent has gone.

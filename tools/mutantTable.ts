@@ -3,7 +3,7 @@
 import { countText } from '../cli/terminal/countText.js';
 import { allMutants, mutantTopics } from '../properties/mutants/allMutants.js';
 import type { Mutant } from '../properties/mutants/mutant.js';
-import { redundantParts } from '../properties/mutants/notNeeded.js';
+import { redundantParts } from '../properties/mutants/redundantParts.js';
 import { type MutantVerdict, removalTests, type ScheduleSize } from './mutantVerdict.js';
 
 type Verdicts = ReadonlyMap<string, MutantVerdict>;

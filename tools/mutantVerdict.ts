@@ -3,12 +3,12 @@ import { fork, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import type { Mutant } from '../properties/mutants/mutant.js';
 import type {
   Detection,
   MutantSearchOptions,
   MutantSearchResult,
-} from '../properties/mutants/hunt.js';
-import type { Mutant } from '../properties/mutants/mutant.js';
+} from '../properties/mutants/mutantSearch.js';
 import { mutantVariable } from '../properties/mutants/nodeMutantTests.js';
 import { singleClusterSpace } from '../properties/mutants/searchSpace.js';
 import { applyTextChange, type TextChange } from '../properties/mutants/textChange.js';

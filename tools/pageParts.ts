@@ -13,9 +13,9 @@ import { fileURLToPath } from 'node:url';
 /** In dependency order: each script comes after those that it needs at load time. */
 const scripts = [
   'elements',
-  'story',
-  'sight',
-  'stage',
+  'runModel',
+  'viewport',
+  'layout',
   'drawLanes',
   'drawArrows',
   'drawRun',

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { moveCommand } from '../properties/shards/playShards.js';
 import { allReads, transactionsRun } from '../properties/transactions/playTransactions.js';
 import { jsonShardCodec } from '../services/shards/shardCodec.js';
-import type { ParticipantResult } from '../services/transactions/transactionOrder.js';
+import type { ParticipantResult } from '../services/transactions/transactionCommand.js';
 import { benignGroups } from '../sim/groups/groupsSchedule.js';
 import { svgStyle } from '../sim/page/svgStyle.js';
 import { escapeXml } from '../sim/page/svgText.js';

@@ -1,5 +1,5 @@
 /** Adapts a typed state machine to the byte-level interface that the server uses. */
-import type { Office } from './office.js';
+import type { Office } from './leaderContext.js';
 import type { Codec, MakeStateMachine, StateMachine } from './stateMachine.js';
 
 export type BytesStateMachine = StateMachine<Uint8Array, unknown, Uint8Array, unknown>;

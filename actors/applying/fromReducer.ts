@@ -1,5 +1,5 @@
 /** Builds a state machine from an initial state and a reducer function. */
-import { deepCopy } from './ownCopy.js';
+import { deepCopy } from './deepCopy.js';
 import { type AppliedEntry, jsonCodec, type MakeStateMachine } from './stateMachine.js';
 
 export interface Reducer<S, C, R> {

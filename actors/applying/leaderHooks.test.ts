@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { ActorHarness, stateMachineOf } from '../../properties/support/actorStage.js';
+import { ActorHarness, stateMachineOf } from '../../properties/support/actorHarness.js';
 import { appended } from '../../properties/support/script.js';
-import type { Office } from './office.js';
+import type { Office } from './leaderContext.js';
 import { CannotApply } from './stateMachine.js';
 
 /** Returns a server whose state machine records its `lead` and cleanup calls. */

@@ -5,7 +5,7 @@ import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
 import type { BytesStateMachine } from './bytesStateMachine.js';
-import type { LeaveOffice } from './office.js';
+import type { LeaveOffice } from './leaderContext.js';
 
 export interface LeaderHooksOptions {
   readonly stateMachine: BytesStateMachine;

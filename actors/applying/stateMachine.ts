@@ -5,7 +5,7 @@
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures } from '../failures.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
-import type { LeaveOffice, Office } from './office.js';
+import type { LeaveOffice, Office } from './leaderContext.js';
 
 /** The entry being applied, as the state machine sees it. It is identical on every server. */
 export interface AppliedEntry {

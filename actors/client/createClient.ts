@@ -1,7 +1,7 @@
 /** `createClient`: the public client of a remote cluster. */
 import type { MakeStateMachine } from '../applying/stateMachine.js';
 import { type Clock, systemClock } from '../time/clock.js';
-import { AsyncClient, type AsyncClientOptions } from './promisingClient.js';
+import { AsyncClient, type AsyncClientOptions } from './asyncClient.js';
 import type { RequestPort } from './sessionClient.js';
 
 export interface ClientOptions extends Omit<AsyncClientOptions, 'clock' | 'port'> {

@@ -11,7 +11,7 @@ import type {
   ClientSettings,
 } from '../../machines/client/clientContext.js';
 import { type ClientStepper, createClientStepper } from '../../machines/client/clientStepper.js';
-import { SequenceMap } from '../pending/numbered.js';
+import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 

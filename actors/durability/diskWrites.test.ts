@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { Persist } from '../../machines/effects.js';
-import { textEntry } from '../../testing/contracts/logStoreSteps.js';
+import { textEntry } from '../../testing/contracts/logStoreHelpers.js';
 import { assertKeepsCommitted } from './diskWrites.js';
 
 const write = { type: 'persist', number: 1, currentTerm: 9, votedFor: undefined } as const;

@@ -1,7 +1,7 @@
 /** Membership changes over the in-memory network, in virtual time. */
 import { describe, it } from 'vitest';
 import { ManualClock } from '../../properties/support/manualClock.js';
-import { serverRandom } from '../../sim/chance.js';
+import { serverRandom } from '../../sim/random.js';
 import { memoryNetwork } from '../transport/memoryTransport.js';
 import {
   findsPeersInLog,

@@ -30,15 +30,15 @@ import { membersLevel, votersOf } from '../../machines/change.js';
 import { type Configuration, type Member, serversOf } from '../../machines/configuration.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
 import type { ServerId } from '../../machines/entry.js';
-import { changeRejectionReason } from '../../machines/rules/changing.js';
+import { changeRejectionReason } from '../../machines/rules/membership.js';
 import type { MembersChange, MembersReport } from '../membersFormat.js';
 import { membersOf } from '../observing/status.js';
+import { IndexWaiters } from '../pending/indexWaiters.js';
 import type { ReadCallback } from '../pending/readQueue.js';
-import { IndexWaiters } from '../pending/stateWaits.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { Transport, TransportOptions } from '../transport/transport.js';
 import { handshakeWithLearners } from './learnerHandshake.js';
-import { fieldById, peersOf } from './reach.js';
+import { fieldById, peersOf } from './peers.js';
 
 /**
  * Called once, with the index of the change's first entry or with why the change did not start.

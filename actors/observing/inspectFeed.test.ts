@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Observer, InspectionEvent as XStateInspection } from 'xstate';
 import { server } from '../../machines/server.js';
-import { ActorHarness } from '../../properties/support/actorStage.js';
+import { ActorHarness } from '../../properties/support/actorHarness.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { appendEntries } from '../../properties/support/script.js';
 import { type InspectionEvent, inspectFeed } from './inspectFeed.js';

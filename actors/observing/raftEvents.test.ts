@@ -10,7 +10,7 @@ import {
   requestVote,
   vote,
 } from '../../properties/support/script.js';
-import { ServerHarness, type ServerSetup } from '../../properties/support/stage.js';
+import { ServerHarness, type ServerSetup } from '../../properties/support/serverHarness.js';
 import { detectLostEntries, leadershipEventsOf, type RaftEvent } from './raftEvents.js';
 
 /** A test server that records the events of its latest step. */

@@ -6,7 +6,7 @@
 import type { Entry } from '../../machines/entry.js';
 import { type EntryOutcome, notDone, type SettleCallback, unknown } from '../outcome.js';
 import type { Cancel, Clock } from '../time/clock.js';
-import { SequenceMap } from './numbered.js';
+import { SequenceMap } from './sequenceMap.js';
 
 interface PendingProposal {
   readonly index: number;

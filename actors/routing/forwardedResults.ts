@@ -10,11 +10,11 @@
 import type { Subscription } from 'rxjs';
 import type { Entry } from '../../machines/entry.js';
 import type { EntryOutcome } from '../outcome.js';
-import { SequenceMap } from '../pending/numbered.js';
+import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Applied, ServerActor } from '../serverActor.js';
 import { omittedResultAt } from '../transport/forwardFormat.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
-import { type ApplyWaitOptions, whenAppliedLocally } from './queryAnswers.js';
+import { type ApplyWaitOptions, whenAppliedLocally } from './queryEvaluator.js';
 
 /** The encoded results of the entries that carry one tag, by log index. */
 type ResultsByIndex = Map<number, Uint8Array>;

@@ -18,7 +18,7 @@ import type {
   Transport,
 } from '../transport/transport.js';
 import { omitLargeResult } from './forwardedResults.js';
-import { forwardedResultBytesMax, type QueryEvaluator } from './queryAnswers.js';
+import { forwardedResultBytesMax, type QueryEvaluator } from './queryEvaluator.js';
 
 export interface RequestHandlerOptions {
   readonly actor: ServerActor;

@@ -9,7 +9,7 @@
  * produces the result from its own state.
  */
 import type { ServerId } from '../../machines/entry.js';
-import { SequenceMap } from '../pending/numbered.js';
+import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
 import { checkFeatureLevels } from '../transport/requestLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
@@ -19,7 +19,7 @@ import {
   backpressureOf,
   QueryEvaluator,
   withResultLimit,
-} from './queryAnswers.js';
+} from './queryEvaluator.js';
 import { needsNoLeader, RequestHandler, type RequestHandlerOptions } from './requestHandler.js';
 
 export interface RouterOptions extends Omit<RequestHandlerOptions, 'queries'> {

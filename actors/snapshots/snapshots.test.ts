@@ -4,7 +4,7 @@ import { encodeConfiguration, noConfiguration } from '../../machines/configurati
 import { type Entry, proposal } from '../../machines/entry.js';
 import { Log, type LogBase, logStart } from '../../machines/log.js';
 import { members, threeServers } from '../../properties/support/script.js';
-import { startSnapshots } from '../../properties/support/snapshotsStage.js';
+import { startSnapshots } from '../../properties/support/snapshotsHarness.js';
 import { SnapshotDecoder } from './snapshotDecoder.js';
 
 const command = (length: number) => new Uint8Array(length).fill(7);

@@ -45,8 +45,8 @@ import type { LogStore } from '../store/logStore.js';
 import { folderRemedy } from '../store/remedy.js';
 import type { Clock } from '../time/clock.js';
 import type { TurnLimits } from '../turnLimits.js';
+import { type RestoreCallback, restoreSnapshot } from './restoreSnapshot.js';
 import { SnapshotDamaged } from './snapshotDecoder.js';
-import { type RestoreCallback, restoreSnapshot } from './snapshotRestoring.js';
 import { SnapshotTaker } from './snapshotTaker.js';
 import { SnapshotReceiver, SnapshotSender } from './snapshotTransfer.js';
 

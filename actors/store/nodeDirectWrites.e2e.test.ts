@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, afterEach, expect, it } from 'vitest';
-import { resultOf } from '../../testing/contracts/ask.js';
+import { resultOf } from '../../testing/contracts/contractHelpers.js';
 import { DirectWrites, openDirectWrites } from './nodeDirectWrites.js';
 import { NodeDiskFile } from './nodeDiskFile.js';
 

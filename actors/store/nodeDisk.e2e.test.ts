@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { resultOf } from '../../testing/contracts/ask.js';
+import { resultOf } from '../../testing/contracts/contractHelpers.js';
 import { diskContract } from '../../testing/contracts/diskContract.js';
 import { logStoreContract } from '../../testing/contracts/logStoreContract.js';
 import type { LogStoreUnderTest } from '../../testing/contracts/logStoreUnderTest.js';

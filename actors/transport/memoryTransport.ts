@@ -18,7 +18,7 @@ import {
   type ResponseCallback,
   requestsMaxDefault,
   transportResponses,
-} from './pendingAnswers.js';
+} from './pendingRequests.js';
 import type {
   Forwarded,
   ForwardRequest,

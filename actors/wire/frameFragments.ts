@@ -2,9 +2,10 @@
  * Reassembles a fragmented message. Memory use is bounded by a multiple of the bytes received, so a
  * peer cannot force a large allocation merely by announcing a length.
  */
+
+import { ByteAccumulator } from './byteAccumulator.js';
 import { loadU32 } from './bytes.js';
 import { entryHeaderBytes } from './entryFormat.js';
-import { ByteAccumulator } from './gatheredBytes.js';
 import { entryMessageBytesMin, typeCodes } from './wire.js';
 import { WireError } from './wireError.js';
 

@@ -1,7 +1,7 @@
 /** Periodically kills and restarts a random server while members change or slots move. */
 
 import { sleep } from '../../cli/polling.js';
-import { draw } from '../../sim/chance.js';
+import { draw } from '../../sim/random.js';
 import type { ServerIndex } from '../harness/processCluster.js';
 import { randomStreams } from './randomStreams.js';
 

@@ -1,4 +1,4 @@
-/** Ids of the kill test's random streams for `draw`, distinct from those in sim/chance.ts. */
+/** Ids of the kill test's random streams for `draw`, distinct from those in sim/random.ts. */
 export const randomStreams = {
   quiet: 100,
   follower: 101,

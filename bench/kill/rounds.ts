@@ -1,5 +1,5 @@
 /** Plans the rounds of a trial, one fault each, and defines what is recorded per round. */
-import { draw } from '../../sim/chance.js';
+import { draw } from '../../sim/random.js';
 import { randomStreams } from './randomStreams.js';
 
 /**

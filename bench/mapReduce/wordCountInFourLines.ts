@@ -1,5 +1,5 @@
 /** A naive four-line word count. */
-import type { MapReduceApp } from '../../services/mapReduce/app.js';
+import type { MapReduceApp } from '../../services/mapReduce/job/app.js';
 
 export const wordCountInFourLines: MapReduceApp<number> = {
   map: (_, contents, emit) => {

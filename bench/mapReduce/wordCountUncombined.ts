@@ -1,5 +1,5 @@
 /** Word count without `combine`. It emits a pair per word, which maximizes spilling. */
-import type { MapReduceApp } from '../../services/mapReduce/app.js';
+import type { MapReduceApp } from '../../services/mapReduce/job/app.js';
 
 export const wordCountUncombined: MapReduceApp<number> = {
   map(_, contents, emit) {

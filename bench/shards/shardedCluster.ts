@@ -4,11 +4,11 @@
 
 import { waitFor } from '../../cli/polling.js';
 import type { ShardGroupReport, ShardsReport } from '../../services/kv/hosting/shardsReport.js';
+import { latin1Bytes } from '../../services/kv/protocol/latin1.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
-import { latin1Bytes } from '../../services/kv/store/latin1.js';
+import type { Shards } from '../../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import type { ShardConfiguration } from '../../services/shards/shardConfiguration.js';
-import type { Shards } from '../../services/shards/shardRanges.js';
 import { RespClient } from '../cluster/respClient.js';
 import { keyName } from '../cluster/workload.js';
 import { serverIndexOf } from '../harness/processCluster.js';

@@ -3,7 +3,7 @@
  * a rebalance.
  */
 import { slotCount } from '../../services/kv/store/keySlot.js';
-import { subtractRange } from '../../services/shards/shardRanges.js';
+import { subtractRange } from '../../services/shardable/shardRanges.js';
 import { withCluster } from '../harness/processCluster.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { RaftchartCluster } from '../harness/raftchartCluster.js';

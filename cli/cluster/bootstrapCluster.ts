@@ -12,7 +12,7 @@ import {
   foundKvServer,
   inspectFolder,
 } from '../../services/kv/nodeKvFolder.js';
-import { CliError, throwAsCliError } from '../refusal.js';
+import { CliError, throwAsCliError } from '../cliError.js';
 import { type ClusterPlan, type PlannedServer, raftAddresses } from './clusterPlan.js';
 
 /** Inspects a server's folder without modifying it. Rejects with a {@link CliError}. */

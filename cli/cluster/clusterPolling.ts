@@ -2,7 +2,7 @@
  * Polls the servers of a cluster until it has a leader, has caught up or has converged. Shared by
  * the benchmarks, the kill test and the end-to-end tests.
  */
-import type { KvReport } from '../../services/kv/kvReport.js';
+import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { waitFor } from '../polling.js';
 import { fetchReport } from './serverReports.js';
 

@@ -1,7 +1,7 @@
 /** The output of `start`: a live table on a terminal, and otherwise a line per change of leader. */
 
 import type { TerminalOutput } from '../terminal/linesInPlace.js';
-import { ThrottledLines } from '../terminal/redrawn.js';
+import { ThrottledLines } from '../terminal/throttledLines.js';
 import { clusterTable, roleText, type ServerRow } from './clusterTable.js';
 
 export interface Display {

@@ -3,8 +3,8 @@
  * than spawning them.
  */
 import { expect, vi } from 'vitest';
+import { CliError } from '../cliError.js';
 import { type Actions, program } from '../program.js';
-import { CliError } from '../refusal.js';
 import { init } from './init.js';
 import { getKey, setKey } from './keyCommands.js';
 import { changeMembers, listMembers } from './members/member.js';

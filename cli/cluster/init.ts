@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import type { ServerId } from '../../machines/entry.js';
 import { groupName, groupNumber } from '../../services/kv/hosting/groupName.js';
 import { foundKvServer, groupFolder } from '../../services/kv/nodeKvFolder.js';
-import { CliError, throwAsCliError } from '../refusal.js';
+import { CliError, throwAsCliError } from '../cliError.js';
 import { folderContent } from './bootstrapCluster.js';
 import { assertNoPortCollisions, groupAddresses } from './groups/groupPorts.js';
 

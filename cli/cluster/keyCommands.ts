@@ -1,8 +1,8 @@
 /** `raftchart get` and `raftchart set`: read or write one key through any server. */
 import process from 'node:process';
 import { type Address, parseAddress } from '../../actors/transport/address.js';
+import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
-import { CliError } from '../refusal.js';
 import type { RedisReply } from './redisClient.js';
 import { assertNoError, sendRedisCommands } from './redisClient.js';
 

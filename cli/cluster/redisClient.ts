@@ -4,8 +4,8 @@
  */
 import { connect } from 'node:net';
 import type { Address } from '../../actors/transport/address.js';
+import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
-import { CliError } from '../refusal.js';
 
 /** Default timeout for replies. A server itself gives up on a command after 5,000 ms. */
 export const defaultReplyTimeoutMs = 10_000;

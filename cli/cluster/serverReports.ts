@@ -1,8 +1,8 @@
 /** Fetches the status reports of servers, and finds the leader among them. */
 import type { Address } from '../../actors/transport/address.js';
-import type { KvReport } from '../../services/kv/kvReport.js';
+import type { KvReport } from '../../services/kv/server/kvReport.js';
+import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
-import { CliError } from '../refusal.js';
 import { assertNoError, defaultReplyTimeoutMs, sendRedisCommands } from './redisClient.js';
 
 /** The options of commands that query several servers. */

@@ -1,9 +1,9 @@
 /** `raftchart snapshot`: makes servers take a snapshot, and waits for each to finish. */
 import type { Address } from '../../actors/transport/address.js';
-import type { KvReport } from '../../services/kv/kvReport.js';
+import type { KvReport } from '../../services/kv/server/kvReport.js';
+import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
 import { poll } from '../polling.js';
-import { CliError } from '../refusal.js';
 import { assertNoError, sendRedisCommands } from './redisClient.js';
 import { fetchReport, type ServersOptions } from './serverReports.js';
 

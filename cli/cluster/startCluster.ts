@@ -15,9 +15,9 @@ import { isLoopback, parseAddress } from '../../actors/transport/address.js';
 import type { Configuration, Member } from '../../machines/configuration.js';
 import { dataBytesMax } from '../../services/kv/nodeDataBytesMax.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
+import { CliError, throwAsCliError } from '../cliError.js';
 import { probePort } from '../freePorts.js';
 import { raftPortOffset } from '../optionValues.js';
-import { CliError, throwAsCliError } from '../refusal.js';
 import { bootstrapCluster, folderContent } from './bootstrapCluster.js';
 import {
   type ClusterPlan,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { KvReport } from '../../services/kv/kvReport.js';
-import { CliError } from '../refusal.js';
+import type { KvReport } from '../../services/kv/server/kvReport.js';
+import { CliError } from '../cliError.js';
 import { leaderReport, type ReportResult } from './serverReports.js';
 import { statusDocument, statusTable } from './status.js';
 

@@ -2,7 +2,7 @@
  * `raftchart status`: prints the status of each server as a table or as JSON, once or repeatedly.
  */
 import process from 'node:process';
-import type { KvReport } from '../../services/kv/kvReport.js';
+import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { addressText } from '../optionValues.js';
 import { repeatUntilAborted } from '../polling.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';

@@ -1,8 +1,8 @@
 /** `raftchart transfer`: requests a leadership transfer, and waits until another server leads. */
 import type { ServerId } from '../../machines/entry.js';
-import type { KvReport } from '../../services/kv/kvReport.js';
+import type { KvReport } from '../../services/kv/server/kvReport.js';
+import { CliError } from '../cliError.js';
 import { poll } from '../polling.js';
-import { CliError } from '../refusal.js';
 import { assertNoError, sendRedisCommands } from './redisClient.js';
 import {
   fetchReports,

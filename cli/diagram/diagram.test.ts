@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { ownLayouts } from '../../diagram/drawing/ownLayouts.js';
-import { CliError } from '../refusal.js';
+import { CliError } from '../cliError.js';
 import { type DiagramOptions, diagram } from './diagram.js';
 import { diagramFormats } from './diagramNames.js';
 import { ownCharts } from './ownCharts.js';

@@ -17,8 +17,8 @@ import { type Coverage, withCoverage, withUntaken } from '../../diagram/withCove
 import { BadInput, parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
 import type { Schema } from '../../sim/format/schema.js';
+import { CliError, throwAsCliError } from '../cliError.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
-import { CliError, throwAsCliError } from '../refusal.js';
 import type { CampaignResult } from '../simulator/campaignReport.js';
 import type { DiagramFormat } from './diagramNames.js';
 import { badInput, type DiagramSource, diagramSource } from './diagramSource.js';

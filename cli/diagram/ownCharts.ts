@@ -13,10 +13,10 @@ import { cron } from '../../services/recipes/cron.js';
 import { map } from '../../services/recipes/map.js';
 import { queue } from '../../services/recipes/queue.js';
 import { lock } from '../../services/recipes/semaphore.js';
-import { rebalanceMachine } from '../../services/shards/giving.js';
-import { moveMachine } from '../../services/shards/move.js';
+import { moveMachine } from '../../services/shards/moveMachine.js';
+import { rebalanceMachine } from '../../services/shards/rebalanceMachine.js';
 import { shards } from '../../services/shards/shards.js';
-import { coordinatorMachine } from '../../services/transactions/transaction.js';
+import { coordinatorMachine } from '../../services/transactions/coordinatorMachine.js';
 import type { OwnChartName } from './diagramNames.js';
 
 /** A chart that ships with the project. */

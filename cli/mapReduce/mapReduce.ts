@@ -1,6 +1,6 @@
 /** Dispatches the subcommands of `raftchart mapreduce`, loading each lazily. */
 import { defaultWorkerCount } from '../../services/mapReduce/node/nodeWorkerCount.js';
-import type { MapReduceInvocation } from './mapReduceOrders.js';
+import type { MapReduceInvocation } from './mapReduceOptions.js';
 
 /** Runs a subcommand to completion. Rejects with a `Refusal`. */
 export async function mapReduce(invocation: MapReduceInvocation): Promise<void> {

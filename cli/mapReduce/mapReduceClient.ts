@@ -3,11 +3,11 @@ import {
   connectTo,
   type Entrance,
   type JobsConnection,
-} from '../../services/mapReduce/node/nodeEntrance.js';
-import { readTokenFile, tlsPathsOf } from '../cluster/protection.js';
+} from '../../services/mapReduce/node/nodeConnect.js';
+import { throwAsCliError } from '../cliError.js';
+import { readTokenFile, tlsPathsOf } from '../cluster/securityOptions.js';
 import { addressText } from '../optionValues.js';
-import { throwAsCliError } from '../refusal.js';
-import type { JobClusterOptions } from './mapReduceOrders.js';
+import type { JobClusterOptions } from './mapReduceOptions.js';
 
 /** Converts the options to connection options. Throws a `Refusal` if the token is unreadable. */
 export function connectionOptionsOf(options: JobClusterOptions): Entrance {

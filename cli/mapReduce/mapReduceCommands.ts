@@ -1,13 +1,13 @@
 /** Defines the subcommands, options and help texts of `raftchart mapreduce`. */
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Parameters } from '../../services/mapReduce/app.js';
+import type { Parameters } from '../../services/mapReduce/job/app.js';
 import type { Actions } from '../actions.js';
 import {
   addClientProtection,
   addServerProtection,
   assertClientTls,
   assertServerTls,
-} from '../cluster/protection.js';
+} from '../cluster/securityOptions.js';
 import {
   assertListedInServers,
   requireServersOption,
@@ -28,7 +28,7 @@ import type {
   MapReduceServeOptions,
   MapReduceWorkerOptions,
   StreamOptions,
-} from './mapReduceOrders.js';
+} from './mapReduceOptions.js';
 
 const defaultMemoryBytes = 64 * 1024 * 1024;
 

@@ -3,9 +3,9 @@ import { jobProgress, leftOut } from '../../services/mapReduce/job/jobProgress.j
 import { boardAt, jobAt } from '../../services/mapReduce/mapReduceMachines.js';
 import { cancelJob, unknownJobError } from '../../services/mapReduce/node/nodeCancelJob.js';
 import type { ActorConnection } from '../../services/replicated/changes/follow.js';
-import { throwAsCliError } from '../refusal.js';
+import { throwAsCliError } from '../cliError.js';
 import { mapReduceClient } from './mapReduceClient.js';
-import type { MapReduceInvocation } from './mapReduceOrders.js';
+import type { MapReduceInvocation } from './mapReduceOptions.js';
 import { jobProgressLines, skippedLine } from './mapReduceProgress.js';
 
 type JobsInvocation = Extract<MapReduceInvocation, { type: 'status' | 'cancel' }>;

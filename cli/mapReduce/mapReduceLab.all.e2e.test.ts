@@ -3,8 +3,7 @@ import { cpSync, readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { triesAll } from '../../properties/support/extent.js';
-import type { MapReduceApp } from '../../services/mapReduce/app.js';
+import { triesAll } from '../../properties/support/sampling.js';
 import { indexer } from '../../services/mapReduce/apps/indexer.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
 import {
@@ -12,6 +11,7 @@ import {
   labBytesEach,
   writeExampleTexts,
 } from '../../services/mapReduce/exampleText.fixture.js';
+import type { MapReduceApp } from '../../services/mapReduce/job/app.js';
 import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
 import { TempWorkspace } from '../commandRun.fixture.js';

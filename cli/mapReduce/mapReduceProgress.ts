@@ -9,7 +9,7 @@ import type {
 } from '../../services/mapReduce/job/jobProgress.js';
 import { countText } from '../terminal/countText.js';
 import type { TerminalOutput } from '../terminal/linesInPlace.js';
-import { ThrottledLines } from '../terminal/redrawn.js';
+import { ThrottledLines } from '../terminal/throttledLines.js';
 
 const barLength = 24;
 const kibibyte = 1024;

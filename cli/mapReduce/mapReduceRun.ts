@@ -6,7 +6,7 @@ import process from 'node:process';
 import { RaftError } from '../../actors/raftError.js';
 import type { JobProgress } from '../../services/mapReduce/job/jobProgress.js';
 import { JobRefused } from '../../services/mapReduce/job/jobRefused.js';
-import { AppRefused } from '../../services/mapReduce/node/nodeLoadApp.js';
+import { AppRefused } from '../../services/mapReduce/loading/nodeLoadApp.js';
 import {
   JobCancelled,
   JobFailed,
@@ -16,11 +16,11 @@ import {
   startMapReduce,
 } from '../../services/mapReduce/node/nodeRunMapReduce.js';
 import { WorkersFailed } from '../../services/mapReduce/node/nodeRunWorkers.js';
+import { throwAsCliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
-import { throwAsCliError } from '../refusal.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { connectionOptionsOf } from './mapReduceClient.js';
-import type { MapReduceRunOptions } from './mapReduceOrders.js';
+import type { MapReduceRunOptions } from './mapReduceOptions.js';
 import {
   jobSummaryLines,
   noWorkerLine,

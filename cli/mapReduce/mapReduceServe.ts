@@ -8,13 +8,13 @@ import { directoryStore } from '../../actors/store/nodeDirectoryStore.js';
 import { tcpTransport } from '../../actors/transport/tcp/nodeTcpTransport.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import { mapReduceMachines } from '../../services/mapReduce/mapReduceMachines.js';
-import { assertBootstrapped } from '../cluster/assertFounded.js';
+import { CliError, throwAsCliError } from '../cliError.js';
+import { assertBootstrapped } from '../cluster/assertBootstrapped.js';
 import { bootstrapFolder } from '../cluster/init.js';
-import { readTokenFile, tlsPathsOf } from '../cluster/protection.js';
+import { readTokenFile, tlsPathsOf } from '../cluster/securityOptions.js';
 import { addressText } from '../optionValues.js';
-import { CliError, throwAsCliError } from '../refusal.js';
 import { StopSignals } from '../terminal/stopSignals.js';
-import type { MapReduceServeOptions } from './mapReduceOrders.js';
+import type { MapReduceServeOptions } from './mapReduceOptions.js';
 
 /** Resolves when the server has stopped. Rejects with a {@link CliError}. */
 export async function mapReduceServe(options: MapReduceServeOptions): Promise<void> {

@@ -5,13 +5,13 @@
 
 import { resolve } from 'node:path';
 import process from 'node:process';
-import { AppRefused, builtInApps, loadApp } from '../../services/mapReduce/node/nodeLoadApp.js';
-import { addErrorLocation } from '../../services/mapReduce/node/nodeThrownPlace.js';
+import { addErrorLocation } from '../../services/mapReduce/loading/nodeErrorLocation.js';
+import { AppRefused, builtInApps, loadApp } from '../../services/mapReduce/loading/nodeLoadApp.js';
 import { pipeSource } from '../../services/mapReduce/tasks/nodePipe.js';
 import { readPairs } from '../../services/mapReduce/tasks/nodeReadRun.js';
 import { streamMap, streamReduce } from '../../services/mapReduce/tasks/nodeStreams.js';
-import { throwAsCliError } from '../refusal.js';
-import type { StreamOptions } from './mapReduceOrders.js';
+import { throwAsCliError } from '../cliError.js';
+import type { StreamOptions } from './mapReduceOptions.js';
 
 /** The exit code that a shell reports for SIGPIPE. */
 const brokenPipeExitCode = 128 + 13;

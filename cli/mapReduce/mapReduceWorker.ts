@@ -2,12 +2,12 @@
 import { oneLine } from '../../actors/oneLine.js';
 import { JobRefused } from '../../services/mapReduce/job/jobRefused.js';
 import { boardAt } from '../../services/mapReduce/mapReduceMachines.js';
-import type { JobsConnection } from '../../services/mapReduce/node/nodeEntrance.js';
+import type { JobsConnection } from '../../services/mapReduce/node/nodeConnect.js';
 import { runWorkersAt, WorkersFailed } from '../../services/mapReduce/node/nodeRunWorkers.js';
-import { throwAsCliError } from '../refusal.js';
+import { throwAsCliError } from '../cliError.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import { mapReduceClient } from './mapReduceClient.js';
-import type { MapReduceWorkerOptions } from './mapReduceOrders.js';
+import type { MapReduceWorkerOptions } from './mapReduceOptions.js';
 
 /** Resolves after a stop signal. Rejects with a `Refusal`. */
 export async function mapReduceWorker(options: MapReduceWorkerOptions): Promise<void> {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CliError } from '../refusal.js';
+import { CliError } from '../cliError.js';
 import { type CheckOptions, check } from './check.js';
 
 let folder = '';

@@ -6,8 +6,8 @@ import process from 'node:process';
 import type { Bounds } from '../../sim/explore/bounds.js';
 import { type Exploration, explore as search } from '../../sim/explore/explore.js';
 import { PrefixError } from '../../sim/explore/prefix.js';
+import { CliError } from '../cliError.js';
 import { inputText } from '../inputFile.js';
-import { CliError } from '../refusal.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
 
 /** Describes why a search without a violation ended. */

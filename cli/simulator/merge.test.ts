@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { manyRuns, required } from '../../properties/laws/required.js';
-import { CliError } from '../refusal.js';
+import { CliError } from '../cliError.js';
 import type { CampaignResult } from './campaignReport.js';
 import { type CampaignScope, scopeOf } from './campaignScope.js';
 import { merge } from './merge.js';

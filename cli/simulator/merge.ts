@@ -3,8 +3,8 @@ import process from 'node:process';
 import { clearest, merged } from '../../properties/search/campaign.js';
 import { parseJson } from '../../sim/format/parseJson.js';
 import { resultSchema } from '../../sim/format/resultFormat.js';
+import { CliError } from '../cliError.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
-import { CliError } from '../refusal.js';
 import {
   type CampaignResult,
   campaignLines,

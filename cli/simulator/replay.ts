@@ -10,8 +10,8 @@ import { toHtml } from '../../sim/page/toHtml.js';
 import { toSvg } from '../../sim/page/toSvg.js';
 import type { Run } from '../../sim/run.js';
 import { spaceTime } from '../../sim/spaceTime.js';
+import { CliError } from '../cliError.js';
 import { inputName, inputText, parseInput } from '../inputFile.js';
-import { CliError } from '../refusal.js';
 import { runLines, runResult, verdictCode, verdictCodes } from './campaignReport.js';
 import { runFutures } from './runFutures.js';
 

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { sampleOf, triesAll } from '../../properties/support/extent.js';
+import { sampleOf, triesAll } from '../../properties/support/sampling.js';
 import { parseJsonLines } from '../../sim/format/parseJson.js';
 import { traceSchema } from '../../sim/format/traceFormat.js';
 import { CommandRun } from '../commandRun.fixture.js';

@@ -5,7 +5,7 @@ import {
   done,
   harnessWithSession,
   refused,
-} from '../../properties/support/clientStage.js';
+} from '../../properties/support/clientHarness.js';
 
 describe('a client’s session', () => {
   it('is opened when the first command comes, and not before', () => {

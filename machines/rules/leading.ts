@@ -26,7 +26,7 @@ import {
 import { quorumValue } from '../quorum.js';
 import { hasLostAcknowledgedEntries } from './lostState.js';
 import { persistEntries, savedIndexPatch } from './persistence.js';
-import { confirmPendingReads } from './reading.js';
+import { confirmPendingReads } from './reads.js';
 import { heartbeatEffect, resendChunk } from './sending.js';
 import { deferUnneededFollowers, flushDeferredFollowers, sendUnlessDeferred } from './thrift.js';
 import { sendTimeoutNowIfCaughtUp, timeoutNowEffect } from './transfer.js';

@@ -7,7 +7,7 @@ import {
   noBytes,
   refused,
   threw,
-} from '../../properties/support/clientStage.js';
+} from '../../properties/support/clientHarness.js';
 import { openRequestId } from '../client/clientRequests.js';
 
 describe('a command', () => {

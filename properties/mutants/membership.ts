@@ -1,7 +1,7 @@
 /** Mutants of membership changes (§6, thesis §4). */
 
 import type { EventOf, ServerContext } from '../../machines/context.js';
-import * as changing from '../../machines/rules/changing.js';
+import * as changing from '../../machines/rules/membership.js';
 import { PeerVerifier } from '../../sim/network/peerIdentity.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { commandsEvery, faultAt, faultFree } from './baseSchedule.js';
@@ -109,7 +109,7 @@ export const membershipMutants: readonly Mutant[] = [
     pinned: memberSchedules.B23!,
     text: [
       {
-        file: 'machines/rules/changing.ts',
+        file: 'machines/rules/membership.ts',
         find: 'wanted.find((id) => c.retired.includes(id))',
         replace: 'undefined',
       },
@@ -229,7 +229,7 @@ export const membershipMutants: readonly Mutant[] = [
     pinned: memberSchedules.B49!,
     text: [
       {
-        file: 'machines/rules/changing.ts',
+        file: 'machines/rules/membership.ts',
         find: "return changeState(c) === 'settled' && c.index <= commitIndex;",
         replace: "return changeState(c) === 'settled';",
       },

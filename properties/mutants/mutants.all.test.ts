@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { type Found, play, search } from '../search/assertLaws.js';
-import { sampleOf } from '../support/extent.js';
+import { sampleOf } from '../support/sampling.js';
 import { allMutants } from './allMutants.js';
-import { playPinned, violationWith } from './hunt.js';
 import { type Mutant, withMutant } from './mutant.js';
+import { playPinned, violationWith } from './mutantSearch.js';
 
 /** Uses the pinned schedule if there is one, and otherwise a short random search. */
 function findViolation(mutant: Mutant): Found | undefined {

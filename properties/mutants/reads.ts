@@ -3,7 +3,7 @@ import { ReadQueue } from '../../actors/pending/readQueue.js';
 import type { EventOf, RuleResult, ServerContext } from '../../machines/context.js';
 import { rule } from '../../machines/rule.js';
 import * as leading from '../../machines/rules/leading.js';
-import * as reading from '../../machines/rules/reading.js';
+import * as reading from '../../machines/rules/reads.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 
@@ -50,7 +50,7 @@ export const readMutants: readonly Mutant[] = [
     pinned: mutantSchedules.B39!,
     text: [
       {
-        file: 'machines/rules/reading.ts',
+        file: 'machines/rules/reads.ts',
         find: 'electionTimeoutMinMs * (1 - clockDriftPercentMax / 100)',
         replace: 'electionTimeoutMinMs + 0 * clockDriftPercentMax',
       },
@@ -108,7 +108,7 @@ export const readMutants: readonly Mutant[] = [
     breaks: ['Confirmed Reads'],
     text: [
       {
-        file: 'machines/rules/reading.ts',
+        file: 'machines/rules/reads.ts',
         find: 'server === id ? round : (progress[server]?.round ?? 0)',
         replace: `server === id || progress[server]?.state === 'snapshotting'
           ? round : (progress[server]?.round ?? 0)`,
@@ -147,7 +147,7 @@ export const readMutants: readonly Mutant[] = [
     breaks: ['Confirmed Reads'],
     text: [
       {
-        file: 'machines/rules/reading.ts',
+        file: 'machines/rules/reads.ts',
         find: 'if (!settings.leaseReads || hasToldTimeoutNow) return false;',
         replace: 'if (!settings.leaseReads || context.leadership.transfer?.isTold) return false;',
       },

@@ -3,7 +3,7 @@
 import type { Mutant } from './mutant.js';
 import { shardMoveSpace } from './searchSpace.js';
 
-const moveFile = 'services/shards/move.ts';
+const moveFile = 'services/shards/moveMachine.ts';
 const tableFile = 'services/shards/shardTable.ts';
 const arrivalsFile = 'services/shards/shardArrivals.ts';
 const moverFile = 'services/shards/shardMover.ts';

@@ -3,7 +3,7 @@ import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedu
 import type { Schedule } from '../../sim/schedule.js';
 import type { ListStep } from '../../sim/transactions/transaction.js';
 import { moveCommand } from '../shards/playShards.js';
-import type { TransactionRequest } from '../transactions/transactionAskers.js';
+import type { TransactionRequest } from '../transactions/transactionClients.js';
 import type { Mutant } from './mutant.js';
 import { transactionSpace } from './searchSpace.js';
 import type { TextChange } from './textChange.js';
@@ -46,10 +46,10 @@ const readsWhileLocked: GroupsSchedule = {
 };
 
 const tableFile = 'services/transactions/participant.ts';
-const chartFile = 'services/transactions/transaction.ts';
+const chartFile = 'services/transactions/coordinatorMachine.ts';
 const recoveryFile = 'services/transactions/recoveryCoordinator.ts';
 const participantFile = 'services/transactions/shardTransactions.ts';
-const batchingFile = 'services/transactions/jointTransactions.ts';
+const batchingFile = 'services/transactions/transactionBatcher.ts';
 const shardedFile = 'services/shards/sharded.ts';
 
 /** An exhaustive test of all event orders, for bugs that random search rarely hits. */
@@ -172,7 +172,7 @@ export const transactionMutants: readonly Mutant[] = [
     'A coordinator does not retry after a missing response.',
     [atomic],
     {
-      file: 'services/transactions/transactionDriver.ts',
+      file: 'services/transactions/coordinator.ts',
       find: "this.#send({ type: 'wake' });",
       replace: '',
     },
@@ -187,7 +187,7 @@ export const transactionMutants: readonly Mutant[] = [
       replace: '(a.commands.length - b.commands.length)',
     },
     { file: tableFile, find: '|| !isInOrder', replace: '' },
-    { file: 'services/transactions/transactionDriver.ts', find: '> patienceMs', replace: '> 1e9' },
+    { file: 'services/transactions/coordinator.ts', find: '> patienceMs', replace: '> 1e9' },
   ),
   {
     ...searchOnlyMutant(
@@ -200,7 +200,7 @@ export const transactionMutants: readonly Mutant[] = [
         replace: 'all',
       },
     ),
-    unitTest: 'services/transactions/jointTransactions.test.ts',
+    unitTest: 'services/transactions/transactionBatcher.test.ts',
   },
   readMutant('read-once', 'A read of several groups does not validate its results.', {
     file: 'services/transactions/readTransaction.ts',
@@ -217,7 +217,7 @@ export const transactionMutants: readonly Mutant[] = [
     pinned: readsWhileLocked as Schedule as Schedule<number>,
   },
   readMutant('read-restored', 'A restored state counts as unchanged.', {
-    file: 'services/shards/shardChanges.ts',
+    file: 'services/transactions/shardChanges.ts',
     find: '#since = Number.POSITIVE_INFINITY;',
     replace: '#since = 0;',
   }),

@@ -29,7 +29,7 @@ export const transferMutants: readonly Mutant[] = [
     bug: 'A server that receives TimeoutNow starts a pre-vote, which fails.',
     breaks: ['Leader’s Word'],
     pinned: mutantSchedules.B64!,
-    unitTest: 'machines/takingOver.test.ts',
+    unitTest: 'machines/transferTarget.test.ts',
     text: [
       {
         file: 'machines/follower.ts',
@@ -50,7 +50,7 @@ export const transferMutants: readonly Mutant[] = [
     bug: 'A server obeys a TimeoutNow of an older term.',
     breaks: ['Leader’s Word'],
     pinned: mutantSchedules.B64b!,
-    unitTest: 'machines/takingOver.test.ts',
+    unitTest: 'machines/transferTarget.test.ts',
     text: [
       {
         file: 'machines/follower.ts',

@@ -4,7 +4,7 @@
  */
 import * as fc from 'fast-check';
 import type { MessageType } from '../../machines/messages.js';
-import { type Deed, isTrigger, triggerDescriptions } from '../../sim/faults/deeds.js';
+import { type Deed, isTrigger, triggerDescriptions } from '../../sim/faults/detectTriggers.js';
 import {
   type Fault,
   type FaultKind,

@@ -1,6 +1,7 @@
 /** Scenarios for the shard controller alone (rows C1 to C10). */
+
+import { countShardsByGroup, ownerOf } from '../../services/shardable/shardRanges.js';
 import type { ShardConfiguration, ShardGroups } from '../../services/shards/shardConfiguration.js';
-import { countShardsByGroup, ownerOf } from '../../services/shards/shardRanges.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import { groupAddresses, groupName } from './lab/groupNames.js';

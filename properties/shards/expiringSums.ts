@@ -2,7 +2,7 @@
  * The state machine for random tests of shard moves: a sum in each of eight shards. Each addend is
  * stored with a blank item that expires with log time, so a shard's chunks differ between attempts.
  */
-import type { Shardable, ShardPiece } from '../../services/shards/shardable.js';
+import type { Shardable, ShardPiece } from '../../services/shardable/shardable.js';
 
 /** Adds to a shard or, without `by`, queries it. Both return the sum. */
 export interface Add {

@@ -1,6 +1,6 @@
 /** Model-checks single and repeated shard moves over every interleaving. */
 import { describe, expect, it } from 'vitest';
-import { sampleOf } from '../support/extent.js';
+import { sampleOf } from '../support/sampling.js';
 import { type ExploreOptions, exploreMoves } from './interleavings.fixture.js';
 import type { MakeMachine } from './leaderModel.fixture.js';
 import { shardedText } from './shardedText.fixture.js';

@@ -6,13 +6,13 @@ import { describe, expect, it } from 'vitest';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import type { ShardStatus } from '../../services/shards/shardStatus.js';
-import { draw } from '../../sim/chance.js';
 import type { Fault } from '../../sim/faults/fault.js';
 import { benignGroups, type GroupLoadItem } from '../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
+import { draw } from '../../sim/random.js';
 import type { Operation } from '../../sim/run.js';
 import { planBecomesTrue } from '../laws/shards/planBecomesTrue.js';
-import { triesAll } from '../support/extent.js';
+import { triesAll } from '../support/sampling.js';
 import { sumShardCount } from './expiringSums.js';
 import { playShards, shardDirections, shardedSums, shardLaws } from './playShards.js';
 

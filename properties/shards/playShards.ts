@@ -1,11 +1,11 @@
 /** Runs schedules with shard moves, checking all sharding invariants. */
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { server as serverMachine } from '../../machines/server.js';
+import { parseRedirect } from '../../services/shardable/shardable.js';
+import type { Shards } from '../../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
-import { parseRedirect } from '../../services/shards/shardable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import { type ShardedStateMachine, sharded } from '../../services/shards/sharded.js';
-import type { Shards } from '../../services/shards/shardRanges.js';
 import { type Directions } from '../../sim/groups/groupClients.js';
 import type { GroupsLaw } from '../../sim/groups/groupsLaw.js';
 import type { GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
@@ -18,7 +18,7 @@ import { linearizability } from '../laws/clients/linearizability.js';
 import { snapshotsAgree } from '../laws/clients/snapshotsAgree.js';
 import { equalState } from '../laws/raft/equalState.js';
 import { stateMachineSafety } from '../laws/raft/stateMachineSafety.js';
-import { movesFinish } from '../laws/shards/nobodyHoldsForEver.js';
+import { movesFinish } from '../laws/shards/movesFinish.js';
 import { oneOwner } from '../laws/shards/oneOwner.js';
 import { planComesTrue } from '../laws/shards/planComesTrue.js';
 import type { ShardView } from '../laws/shards/shardView.js';

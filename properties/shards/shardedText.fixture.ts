@@ -1,5 +1,5 @@
 /** A state machine with one shard that holds a text, for the model checker of moves. */
-import type { Shardable } from '../../services/shards/shardable.js';
+import type { Shardable } from '../../services/shardable/shardable.js';
 import { sharded } from '../../services/shards/sharded.js';
 import type { MakeMachine } from './leaderModel.fixture.js';
 

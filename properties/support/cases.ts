@@ -4,7 +4,7 @@
  * machines.
  */
 import { describe, expect, it } from 'vitest';
-import { ServerHarness, type ServerSetup, type StartServer } from './stage.js';
+import { ServerHarness, type ServerSetup, type StartServer } from './serverHarness.js';
 
 /** A script with its own assertions. It creates its servers with `start`. */
 export type ProtocolCase = (start: StartServer) => void;

@@ -1,5 +1,5 @@
 /** Selects the rows of a scenario table that a test plays, and the seeds. */
-import { triesAll } from './extent.js';
+import { triesAll } from './sampling.js';
 
 /**
  * `npm test` plays `sample` with seed 1. `npm run test:all` plays all rows with the first

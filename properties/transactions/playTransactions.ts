@@ -15,7 +15,7 @@ import { allOrNothing, type TransactionView } from '../laws/transactions/allOrNo
 import { strictSerializability } from '../laws/transactions/strictSerializability.js';
 import { shardDirections } from '../shards/playShards.js';
 import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
-import { TransactionClients, type TransactionRequest } from './transactionAskers.js';
+import { TransactionClients, type TransactionRequest } from './transactionClients.js';
 
 /** A schedule with its seed. Load items with `steps` are run as transactions. */
 export interface TransactionsCase {

@@ -3,7 +3,7 @@
  * group, each first reads from a local replica, which may be stale or about to crash.
  */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
-import { parseRedirect, type ShardObjection } from '../../services/shards/shardable.js';
+import { parseRedirect, type ShardObjection } from '../../services/shardable/shardable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import {
   type PartReadResult,
@@ -11,9 +11,9 @@ import {
   type ReadPart,
   readTransaction,
 } from '../../services/transactions/readTransaction.js';
-import { ReadValidationBatcher } from '../../services/transactions/sharedReadings.js';
+import { ReadValidationBatcher } from '../../services/transactions/readValidationBatcher.js';
 import type { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
-import { exactClock } from '../../sim/time/rightClock.js';
+import { exactClock } from '../../sim/time/exactClock.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 import { listShardOf } from './shardedLists.js';
 

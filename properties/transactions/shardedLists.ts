@@ -2,7 +2,7 @@
  * The state machine for random tests of transactions: a list in each of eight shards. Lists reveal
  * which appends were applied, and in which order.
  */
-import type { Shardable } from '../../services/shards/shardable.js';
+import type { Shardable } from '../../services/shardable/shardable.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
 
 export const listShardCount = 8;

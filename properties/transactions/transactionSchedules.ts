@@ -20,7 +20,7 @@ import {
 import { moveCommand } from '../shards/playShards.js';
 import { allReads } from './playTransactions.js';
 import { listShardCount } from './shardedLists.js';
-import type { TransactionRequest } from './transactionAskers.js';
+import type { TransactionRequest } from './transactionClients.js';
 
 /** The duration of the phase with transactions and faults, in virtual ms. */
 const forMs = 2_500;

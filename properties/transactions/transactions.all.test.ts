@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { defaultSettings } from '../../machines/settings.js';
 import { benignGroups } from '../../sim/groups/groupsSchedule.js';
 import { moveCommand } from '../shards/playShards.js';
-import { triesAll } from '../support/extent.js';
+import { triesAll } from '../support/sampling.js';
 import { allReads, playTransactions, transactionsRun } from './playTransactions.js';
 import { transactionSchedules } from './transactionSchedules.js';
 

@@ -1,7 +1,7 @@
 /** Tests the clerk with a real client, session table and store, over a lossy network. */
 import { describe, expect, it } from 'vitest';
 import { SessionTable } from '../../actors/applying/sessions.js';
-import { AsyncClient } from '../../actors/client/promisingClient.js';
+import { AsyncClient } from '../../actors/client/asyncClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { Clerk, KvError } from './clerk.js';

@@ -1,7 +1,7 @@
 /** Inspects and bootstraps the data folder of a key-value server. */
 import { readdir } from 'node:fs';
 import { join } from 'node:path';
-import { bootstrapStore } from '../../actors/founding.js';
+import { bootstrapStore } from '../../actors/bootstrap.js';
 import { systemRandom } from '../../actors/random.js';
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { decodeIdentity, identityName } from '../../actors/store/wal/walIdentity.js';

@@ -7,9 +7,9 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
 import { eventually } from '../../properties/support/eventually.js';
-import type { KvServerOptions } from './kvServerOptions.js';
 import { foundKvServer, groupFolder } from './nodeKvFolder.js';
 import { type KvServer, kvServer } from './nodeKvServer.js';
+import type { KvServerOptions } from './server/kvServerOptions.js';
 
 const names = ['main', 'main/2'];
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));

@@ -33,13 +33,13 @@ import { GroupConnections } from './hosting/nodeGroupConnections.js';
 import { type HostOptions, KvGroupServer } from './hosting/nodeGroupServer.js';
 import { processPort } from './hosting/processPort.js';
 import { ShardsAdmin } from './hosting/shardsAdmin.js';
-import type { KvGroupOptions, KvServerOptions } from './kvServerOptions.js';
 import { dataBytesMax } from './nodeDataBytesMax.js';
 import { capClients, openFilesMax } from './nodeOpenFiles.js';
 import type { CommandPort } from './redis/commandPort.js';
 import { defaultRedisLimits } from './redis/limits.js';
 import { type RedisServer, redisServer } from './redis/nodeRedisServer.js';
 import type { AdminCallback } from './server/adminCommands.js';
+import type { KvGroupOptions, KvServerOptions } from './server/kvServerOptions.js';
 
 const defaultDrainMs = 5_000;
 

@@ -1,7 +1,7 @@
 /** A sequential reference implementation of MapReduce, for comparison in tests. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { type Json, linesOf, type MapReduceApp } from './app.js';
+import { type Json, linesOf, type MapReduceApp } from './job/app.js';
 
 /** Returns the lines of all outputs, sorted. */
 export async function runSequentially(

@@ -2,7 +2,7 @@
  * The input and files of a simulated job, with injected bad records. Files are in memory that all
  * workers share, and appear atomically.
  */
-import { type LinesApp, linesOf } from './app.js';
+import { type LinesApp, linesOf } from './job/app.js';
 import { type Assignment, RecordFailure } from './job/assignment.js';
 import { type ByteRange, formatLocation } from './job/jobPlan.js';
 import { CurrentRecord } from './tasks/currentRecord.js';

@@ -3,7 +3,7 @@
  */
 import { createActor, type SnapshotFrom } from 'xstate';
 import type { FaultWindow } from '../../sim/faults/fault.js';
-import { type Program, SimulatedClients } from '../recipes/simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from '../recipes/simulatedClients.fixture.js';
 import type { Assignment } from './job/assignment.js';
 import { board } from './job/board.js';
 import { examplePlan } from './job/examplePlan.fixture.js';

@@ -6,7 +6,7 @@ import { type AcquireOptions, acquire, type Grant, tryAcquire } from './acquire.
 import { LeaseLost } from './lease.js';
 import { ScriptedClock } from './scriptedClock.fixture.js';
 import { lock, type Semaphore, semaphore, waitersMax } from './semaphore.js';
-import { type Program, SimulatedClients } from './simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from './simulatedClients.fixture.js';
 
 const times = { leaseMs: 600, marginMs: 150 };
 

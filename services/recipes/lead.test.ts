@@ -3,7 +3,7 @@ import { createActor } from 'xstate';
 import type { AcquireOptions } from './acquire.js';
 import { election, lead, leaderOf, type Office } from './lead.js';
 import type { Semaphore } from './semaphore.js';
-import { type Program, SimulatedClients } from './simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from './simulatedClients.fixture.js';
 
 type Work = (leaderContext: Office) => Promise<unknown>;
 

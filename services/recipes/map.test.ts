@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { counter, counterOf } from './counter.js';
 import { map, mapOf } from './map.js';
-import { SimulatedClients } from './simulatedFronts.fixture.js';
+import { SimulatedClients } from './simulatedClients.fixture.js';
 
 const cluster = new SimulatedClients({ map, counter });
 const [alice, bob] = [cluster.program(), cluster.program()];

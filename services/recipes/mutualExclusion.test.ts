@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import { acquire, type Grant } from './acquire.js';
 import { lock, type Semaphore } from './semaphore.js';
-import { type Program, SimulatedClients } from './simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from './simulatedClients.fixture.js';
 
 const times = { leaseMs: 600, marginMs: 150 };
 

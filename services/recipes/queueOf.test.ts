@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { FaultWindow } from '../../sim/faults/fault.js';
 import { type Queue, queue } from './queue.js';
 import { queueOf } from './queueOf.js';
-import { type Program, SimulatedClients } from './simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from './simulatedClients.fixture.js';
 
 describe('a queue', () => {
   const cluster = new SimulatedClients({ queue });

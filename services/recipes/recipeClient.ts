@@ -1,6 +1,6 @@
 /** What the clients of all recipes share: a clock, a unique claim id, retries and watching. */
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
-import type { CallOptions } from '../../actors/client/promisingClient.js';
+import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import { type Random, systemRandom } from '../../actors/random.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';

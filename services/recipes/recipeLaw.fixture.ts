@@ -4,9 +4,9 @@ import type { AppliedEntry, StateMachine } from '../../actors/applying/stateMach
 import type { Applied } from '../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { Law, Watch } from '../../sim/law.js';
-import type { InstanceCommand, InstanceResult } from '../replicated/instanceCommand.js';
 import { unpack } from '../replicated/packing/pack.js';
 import { replicate } from '../replicated/replicate.js';
+import type { InstanceCommand, InstanceResult } from '../replicated/state/instanceCommand.js';
 import { beginningMs } from './events.fixture.js';
 
 /** An applied event. Each is reported once, in log order. */

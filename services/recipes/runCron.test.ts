@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { type Cron, cron } from './cron.js';
 import { beginningMs } from './events.fixture.js';
 import { every, type Run, type RunCronOptions, runCron, type Work } from './runCron.js';
-import { type Program, SimulatedClients } from './simulatedFronts.fixture.js';
+import { type Program, SimulatedClients } from './simulatedClients.fixture.js';
 
 function start(program: Program, work: Work, options: Partial<RunCronOptions> = {}) {
   const { clock } = program;

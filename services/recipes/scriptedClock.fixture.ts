@@ -1,8 +1,8 @@
 /** Test fixture: a manually advanced clock. */
 import type { Clock } from '../../actors/time/clock.js';
-import { exactClock } from '../../sim/time/rightClock.js';
+import { exactClock } from '../../sim/time/exactClock.js';
 import { VirtualClock } from '../../sim/time/virtualClock.js';
-import { flushPromises } from './simulatedFronts.fixture.js';
+import { flushPromises } from './simulatedClients.fixture.js';
 
 /** Time advances only in `advance`, which lets promises settle after each timer. */
 export class ScriptedClock {

@@ -1,8 +1,8 @@
 /** The invariant of the shard controller: every shard has one owner, and groups are balanced. */
 
 import type { Law } from '../../sim/law.js';
+import { countShardsByGroup, ownerOf } from '../shardable/shardRanges.js';
 import type { ShardsEvent } from '../shards/nextConfiguration.js';
-import { countShardsByGroup, ownerOf } from '../shards/shardRanges.js';
 import type { ShardsContext } from '../shards/shards.js';
 import { type EventCheck, recipeLaw } from './recipeLaw.fixture.js';
 

@@ -2,11 +2,11 @@
  * Tests the shard controller in the simulator: the cases of MIT 6.824 lab 4A, and invalid requests.
  */
 import { describe, expect, it } from 'vitest';
+import { countShardsByGroup, ownerOf } from '../shardable/shardRanges.js';
 import type { ShardConfiguration } from '../shards/shardConfiguration.js';
-import { countShardsByGroup, ownerOf } from '../shards/shardRanges.js';
 import { shards } from '../shards/shards.js';
 import { shardsOf } from './shardsOf.js';
-import { SimulatedClients } from './simulatedFronts.fixture.js';
+import { SimulatedClients } from './simulatedClients.fixture.js';
 
 const machine = shards(10);
 

@@ -12,12 +12,6 @@ import {
   UnhandledActivityError,
 } from './failure.js';
 import type { HostedMachine, StepResult, TimerCommand } from './hostedMachine.js';
-import {
-  type InstanceCommand,
-  type InstanceView,
-  resolveAddress,
-  unpackEvent,
-} from './instanceCommand.js';
 import { InstanceViews } from './instanceViews.js';
 import { unpack } from './packing/pack.js';
 import {
@@ -35,6 +29,12 @@ import {
   parseAddress,
   type Timer,
 } from './state/instance.js';
+import {
+  type InstanceCommand,
+  type InstanceView,
+  resolveAddress,
+  unpackEvent,
+} from './state/instanceCommand.js';
 import { type StepContext, seedOf } from './validation/stepContext.js';
 
 export interface InstanceStepsOptions {

@@ -1,11 +1,11 @@
 /** The read side of the instances: their states in the log's version of the machines. */
 import type { InstanceUpdate } from './changes/watchable.js';
 import { Watchers } from './changes/watchers.js';
-import type { InstanceView, ReleaseTag } from './instanceCommand.js';
 import { type PackedState, parseState } from './packing/packedState.js';
 import { type MachineRelease, migratedStateOf, type Releases } from './releases.js';
 import { limits } from './sandbox/limits.js';
 import type { Instance } from './state/instance.js';
+import type { InstanceView, ReleaseTag } from './state/instanceCommand.js';
 import { InstanceStore } from './state/instanceStore.js';
 import {
   countIncompatible,

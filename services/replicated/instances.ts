@@ -7,7 +7,7 @@
  * activities. A final instance is retained for `finalKeptMs`, so that readers and watchers see how
  * it ended, and rejects events meanwhile. After that it is removed, and its key can be used again.
  */
-import type { LeaveOffice, Office } from '../../actors/applying/office.js';
+import type { LeaveOffice, Office } from '../../actors/applying/leaderContext.js';
 import {
   type AppliedEntry,
   CannotApply,
@@ -30,14 +30,6 @@ import {
   type Watchable,
 } from './changes/watchable.js';
 import { describeFailure, listFailures } from './failure.js';
-import {
-  type InstanceChanges,
-  type InstanceCommand,
-  type InstanceQuery,
-  type InstanceResult,
-  type InstanceView,
-  resolveAddress,
-} from './instanceCommand.js';
 import { InstanceSteps, type InstanceStepsOptions } from './instanceSteps.js';
 import { InstancesSnapshotReader, writeInstancesSnapshot } from './instancesSnapshot.js';
 import { unpack } from './packing/pack.js';
@@ -50,6 +42,14 @@ import {
 } from './rules.js';
 import { limits } from './sandbox/limits.js';
 import { addressOf, formatDigest, parseAddress } from './state/instance.js';
+import {
+  type InstanceChanges,
+  type InstanceCommand,
+  type InstanceQuery,
+  type InstanceResult,
+  type InstanceView,
+  resolveAddress,
+} from './state/instanceCommand.js';
 import { assertSameDigest, RecentDigests, StateChecks } from './stateChecks.js';
 import type { UpgradeQuery } from './upgrade.js';
 

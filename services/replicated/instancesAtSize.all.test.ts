@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { setup } from 'xstate';
-import { triesAll } from '../../properties/support/extent.js';
+import { triesAll } from '../../properties/support/sampling.js';
 import type { Instances } from './instances.js';
 import { InstancesLog } from './instancesLog.fixture.js';
 import { replicate } from './replicate.js';

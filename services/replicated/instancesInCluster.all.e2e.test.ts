@@ -6,7 +6,7 @@ import { memoryStore } from '../../actors/store/memoryStore.js';
 import { systemClock } from '../../actors/time/clock.js';
 import { memoryNetwork } from '../../actors/transport/memoryTransport.js';
 import { eventually } from '../../properties/support/eventually.js';
-import { triesAll } from '../../properties/support/extent.js';
+import { triesAll } from '../../properties/support/sampling.js';
 import type { Instances } from './instances.js';
 import { replicate } from './replicate.js';
 

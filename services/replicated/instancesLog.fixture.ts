@@ -1,12 +1,12 @@
 /** Test fixture: the instances of one server, driven by a fake log. */
-import type { LeaveOffice } from '../../actors/applying/office.js';
+import type { LeaveOffice } from '../../actors/applying/leaderContext.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import type { InstanceUpdate } from './changes/watchable.js';
-import type { InstanceResult } from './instanceCommand.js';
 import { Instances } from './instances.js';
 import { replicate } from './replicate.js';
 import { encodeRelease, newestRules } from './rules.js';
+import type { InstanceResult } from './state/instanceCommand.js';
 
 /** Applies each command as one entry. `at` is the log time, in ms. */
 export class InstancesLog {

@@ -35,12 +35,11 @@
 
 import type { AnyStateMachine, EventFromLogic, InputFrom } from 'xstate';
 import type { MakeStateMachine, Surroundings } from '../../actors/applying/stateMachine.js';
-import type { CallOptions } from '../../actors/client/promisingClient.js';
+import type { CallOptions } from '../../actors/client/asyncClient.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { ActivityExecutor } from './activities/activityRunner.js';
 import type { ActorConnection } from './changes/follow.js';
 import { HostedMachine } from './hostedMachine.js';
-import { type InstanceResult, type InstanceView, resolveAddress } from './instanceCommand.js';
 import { Instances } from './instances.js';
 import { NotPackable } from './packing/pack.js';
 import { type MachineRelease, type Migrate, Releases } from './releases.js';
@@ -48,6 +47,7 @@ import { type ReplicatedLogic, replicatedLogic } from './replicatedLogic.js';
 import { versionsMax } from './rules.js';
 import { limits } from './sandbox/limits.js';
 import { NotDeterministic } from './sandbox/platformTraps.js';
+import { type InstanceResult, type InstanceView, resolveAddress } from './state/instanceCommand.js';
 import { upgrade as upgradeLog } from './upgrade.js';
 import { type Finding, NotReplicable } from './validation/notReplicable.js';
 import { now } from './validation/stepContext.js';

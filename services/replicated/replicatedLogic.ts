@@ -26,7 +26,7 @@ import type {
   Snapshot,
   SnapshotFrom,
 } from 'xstate';
-import type { CallOptions } from '../../actors/client/promisingClient.js';
+import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReadOptions } from '../../actors/server.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';
@@ -40,11 +40,11 @@ import {
 } from './changes/follow.js';
 import type { InstanceUpdate, Unsubscribe } from './changes/watchable.js';
 import type { HostedMachine } from './hostedMachine.js';
-import type { InstanceResult, ReleaseTag } from './instanceCommand.js';
 import { type Packed, pack } from './packing/pack.js';
 import { type PackedState, resolveSnapshot, unpackError } from './packing/packedState.js';
 import { type MachineRelease, migrateState } from './releases.js';
 import { addressOf } from './state/instance.js';
+import type { InstanceResult, ReleaseTag } from './state/instanceCommand.js';
 
 export interface ReplicatedLogic<M extends AnyStateMachine>
   extends ActorLogic<

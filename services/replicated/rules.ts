@@ -12,7 +12,7 @@
  * Commands and snapshots encode the rules in the version number of the machines, above any valid
  * version. A server of the first release therefore stops with RAFT_VERSION and asks for newer code.
  */
-import type { Office } from '../../actors/applying/office.js';
+import type { Office } from '../../actors/applying/leaderContext.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 

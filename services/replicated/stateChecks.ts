@@ -3,7 +3,7 @@
  * server that had a different digest at that index stops.
  */
 
-import type { Office } from '../../actors/applying/office.js';
+import type { Office } from '../../actors/applying/leaderContext.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import type { SystemCommand } from './activities/systemCommand.js';

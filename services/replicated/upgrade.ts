@@ -3,7 +3,7 @@
  * resolve the state of every instance.
  */
 
-import type { CallOptions } from '../../actors/client/promisingClient.js';
+import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
 import type { ActorConnection } from './changes/follow.js';
 import { type PackedState, parseState } from './packing/packedState.js';

@@ -1,6 +1,6 @@
 /** Builds a shardable state machine from a per-shard state and a reducer. */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
-import type { Shardable } from './shardable.js';
+import type { Shardable } from '../shardable/shardable.js';
 
 export interface ShardReducer<S, C, R> {
   readonly shardCount: number;

@@ -3,7 +3,7 @@
  * front ends. Control commands from the log change it deterministically.
  */
 
-import type { ShardHolder } from './shardable.js';
+import type { ShardHolder } from '../shardable/shardable.js';
 import type { ShardOrder, ShardOrderOf, ShardVerdict } from './shardOrder.js';
 import { ShardPlanner, type ShardPlannerOptions } from './shardPlanner.js';
 import type { ShardStatus } from './shardStatus.js';

@@ -1,5 +1,5 @@
 /** A small model checker, and a model of shard moves for it. */
-import type { ShardHolder } from './shardable.js';
+import type { ShardHolder } from '../shardable/shardable.js';
 import type { MoveCommand } from './shardOrder.js';
 import { type PackedShardTable, ShardTable } from './shardTable.js';
 

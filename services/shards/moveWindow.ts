@@ -4,7 +4,7 @@
  * data. A move fills one log entry or, if shard sizes are unknown, grows by shard count. Beyond
  * that size, several moves run in parallel.
  */
-import type { Shards } from './shardRanges.js';
+import type { Shards } from '../shardable/shardRanges.js';
 
 /**
  * Target time for which a migrating shard is unavailable, in ms. It is a quarter of the documented

@@ -2,14 +2,7 @@
  * The plan's transition function: computes the next configuration from an event. It is pure, so
  * every server computes the same plan.
  */
-import {
-  addressesOf,
-  isGroupLost,
-  isMember,
-  type ShardConfiguration,
-  type ShardGroups,
-  unplanned,
-} from './shardConfiguration.js';
+
 import {
   balanceShards,
   clipRanges,
@@ -19,7 +12,15 @@ import {
   type ShardRange,
   type Shards,
   subtractRange,
-} from './shardRanges.js';
+} from '../shardable/shardRanges.js';
+import {
+  addressesOf,
+  isGroupLost,
+  isMember,
+  type ShardConfiguration,
+  type ShardGroups,
+  unplanned,
+} from './shardConfiguration.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export type ShardsEvent =

@@ -3,7 +3,7 @@
  * role over. Each group receives a plan once. While groups are leaving or a lost group is being
  * recovered, the broadcaster also polls all groups for their shards.
  */
-import type { Office } from '../../actors/applying/office.js';
+import type { Office } from '../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../actors/time/clock.js';
 import type { ShardsEvent } from './nextConfiguration.js';
 import type { PlanExchange } from './planExchange.js';

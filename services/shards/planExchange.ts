@@ -2,7 +2,7 @@
  * Exchanges plans between group leaders. A group that receives a plan responds with its status,
  * which includes the newest plan that it knows.
  */
-import type { Office } from '../../actors/applying/office.js';
+import type { Office } from '../../actors/applying/leaderContext.js';
 import type { ShardCodec } from './shardCodec.js';
 import { type ShardConfiguration, supersedes } from './shardConfiguration.js';
 import type { ShardOrder, ShardVerdict } from './shardOrder.js';

@@ -3,14 +3,20 @@
  * that the plan assigns to other groups. Progress is in the log, so a new leader resumes it.
  */
 import { type Actor, createActor } from 'xstate';
-import type { Office } from '../../actors/applying/office.js';
+import type { Office } from '../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../actors/time/clock.js';
-import { type RebalanceEvent, rebalanceMachine } from './giving.js';
+import type { Shardable } from '../shardable/shardable.js';
+import {
+  clipRanges,
+  overlap,
+  type ShardRange,
+  type Shards,
+  subtractRange,
+} from '../shardable/shardRanges.js';
 import { MoveWindow } from './moveWindow.js';
 import type { PlanExchange } from './planExchange.js';
-import type { Shardable } from './shardable.js';
+import { type RebalanceEvent, rebalanceMachine } from './rebalanceMachine.js';
 import type { ShardCodec } from './shardCodec.js';
-import { clipRanges, overlap, type ShardRange, type Shards, subtractRange } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export interface RebalancerOptions<C> {

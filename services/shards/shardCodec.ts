@@ -1,6 +1,7 @@
 /** The encoding of sharding's control commands and their results. */
+
+import { jsonReadingsCodec, type ReadingsCodec } from '../transactions/readingsCodec.js';
 import { jsonTransactionCodec, type TransactionCodec } from '../transactions/transactionCodec.js';
-import { jsonReadingsCodec, type ReadingsCodec } from './readingsCodec.js';
 import {
   carriesChunk,
   fromBase64,

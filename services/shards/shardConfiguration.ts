@@ -1,5 +1,5 @@
 /** The shard plan: numbered configurations that assign shards to groups. */
-import type { ShardRange } from './shardRanges.js';
+import type { ShardRange } from '../shardable/shardRanges.js';
 
 /** Groups by name, each with the addresses (`host:port`) of its servers. */
 export type ShardGroups = Readonly<Record<string, readonly string[]>>;

@@ -1,14 +1,14 @@
 /** The sharding duties of a group's leader: moving, rebalancing and broadcasting the plan. */
-import type { Office } from '../../actors/applying/office.js';
+import type { Office } from '../../actors/applying/leaderContext.js';
+import type { Shardable } from '../shardable/shardable.js';
+import type { Shards } from '../shardable/shardRanges.js';
 import type { GroupShards } from './groupShards.js';
 import { PlanBroadcaster } from './planBroadcaster.js';
 import { PlanExchange, type ShardNeighbours } from './planExchange.js';
 import { Rebalancer } from './rebalancer.js';
-import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
 import { ShardMover } from './shardMover.js';
-import type { Shards } from './shardRanges.js';
 
 export interface ShardLeaderOptions<C> {
   readonly office: Office<C>;

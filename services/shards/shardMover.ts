@@ -3,17 +3,17 @@
  * shards' data in chunks, asks the destination to decide, and records the decision in the log.
  */
 import { type Actor, createActor } from 'xstate';
-import type { Office } from '../../actors/applying/office.js';
+import type { Office } from '../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../actors/time/clock.js';
-import { getActorOwner, setActorOwner } from './actorOwner.js';
-import { isMoveResult, type MoveEvent, moveMachine } from './move.js';
+import { getActorOwner, setActorOwner } from '../shardable/actorOwner.js';
+import type { Shardable } from '../shardable/shardable.js';
+import type { Shards } from '../shardable/shardRanges.js';
+import { isMoveResult, type MoveEvent, moveMachine } from './moveMachine.js';
 import { chunkBytesMax } from './moveWindow.js';
 import type { ShardNeighbours } from './planExchange.js';
-import type { Shardable } from './shardable.js';
 import type { ShardCodec } from './shardCodec.js';
 import { isGroupLost } from './shardConfiguration.js';
 import type { ShardOrder, ShardVerdict } from './shardOrder.js';
-import type { Shards } from './shardRanges.js';
 import type { OpenMove } from './shardStatus.js';
 import type { ShardTable } from './shardTable.js';
 

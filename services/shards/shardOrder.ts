@@ -3,9 +3,9 @@
  * stored in the groups' logs, so field names and values are part of the stored format.
  */
 import type { ServerId } from '../../machines/entry.js';
+import type { Shards } from '../shardable/shardRanges.js';
 import type { ShardsEvent } from './nextConfiguration.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
-import type { Shards } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
 /** Identifies a move to its destination. */

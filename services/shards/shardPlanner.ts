@@ -7,10 +7,10 @@ import { HostedMachine } from '../replicated/hostedMachine.js';
 import { pack } from '../replicated/packing/pack.js';
 import type { PackedState } from '../replicated/packing/packedState.js';
 import type { ShardsEvent } from './nextConfiguration.js';
-import { validatePlanEvent } from './planning/flawOf.js';
 import { type ShardConfiguration, unplanned } from './shardConfiguration.js';
 import type { ShardVerdict } from './shardOrder.js';
 import { type ShardsContext, shards } from './shards.js';
+import { validatePlanEvent } from './validatePlanEvent.js';
 
 export interface ShardPlannerOptions {
   /** The name of this group. */

@@ -1,8 +1,8 @@
 /** The status that a group reports about its shards. */
 import type { ServerId } from '../../machines/entry.js';
+import type { Shards } from '../shardable/shardRanges.js';
 import type { LockHolder } from '../transactions/lockTable.js';
 import type { ShardConfiguration } from './shardConfiguration.js';
-import type { Shards } from './shardRanges.js';
 
 /** A move that the source group has begun and not yet ended. */
 export interface OpenMove extends Shards {

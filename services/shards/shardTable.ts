@@ -7,16 +7,7 @@
  * destination that has been declared permanently lost.
  */
 
-import { type PackedArrivals, ShardArrivals } from './shardArrivals.js';
-import type { ShardHolder } from './shardable.js';
-import {
-  isGroupLost,
-  isMember,
-  type ShardConfiguration,
-  supersedes,
-  unplanned,
-} from './shardConfiguration.js';
-import type { MoveCommand, ShardOrderOf, ShardVerdict } from './shardOrder.js';
+import type { ShardHolder } from '../shardable/shardable.js';
 import {
   clipRanges,
   coalesceRanges,
@@ -28,7 +19,16 @@ import {
   type ShardRange,
   type Shards,
   subtractRange,
-} from './shardRanges.js';
+} from '../shardable/shardRanges.js';
+import { type PackedArrivals, ShardArrivals } from './shardArrivals.js';
+import {
+  isGroupLost,
+  isMember,
+  type ShardConfiguration,
+  supersedes,
+  unplanned,
+} from './shardConfiguration.js';
+import type { MoveCommand, ShardOrderOf, ShardVerdict } from './shardOrder.js';
 import type { OpenMove } from './shardStatus.js';
 
 /**

@@ -41,22 +41,22 @@ import type {
   IncrementalRestore,
   StateMachine,
 } from '../../actors/applying/stateMachine.js';
-import { ShardTransactions } from '../transactions/shardTransactions.js';
-import { GroupShards, type PackedGroupShards } from './groupShards.js';
-import type { ShardNeighbours } from './planExchange.js';
 import {
   type Shardable,
   ShardElsewhere,
   type ShardHolder,
   type ShardObjection,
-} from './shardable.js';
-import { ShardChanges, type ShardReading } from './shardChanges.js';
+} from '../shardable/shardable.js';
+import type { Shards } from '../shardable/shardRanges.js';
+import { ShardChanges, type ShardReading } from '../transactions/shardChanges.js';
+import { ShardTransactions } from '../transactions/shardTransactions.js';
+import { GroupShards, type PackedGroupShards } from './groupShards.js';
+import type { ShardNeighbours } from './planExchange.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
 import { isGroupLost } from './shardConfiguration.js';
 import { ShardedRestoring, withTable } from './shardedSnapshot.js';
 import { ShardLeader } from './shardLeader.js';
 import type { ShardOrder, ShardVerdict } from './shardOrder.js';
-import type { Shards } from './shardRanges.js';
 import type { ShardStatus } from './shardStatus.js';
 
 export interface ShardedOptions<C, R> {

@@ -1,5 +1,5 @@
 /** A minimal shardable state machine for tests, with one counter per shard. */
-import type { Shardable } from './shardable.js';
+import type { Shardable } from '../shardable/shardable.js';
 
 export interface Add {
   readonly shard: number;

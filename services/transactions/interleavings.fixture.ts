@@ -8,6 +8,8 @@
 import { initialTransition, type SnapshotFrom, transition } from 'xstate';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
+import { commandsToSend, eventForResponse, middleParticipants } from './coordinator.js';
+import { type CoordinatorEvent, coordinatorMachine } from './coordinatorMachine.js';
 import {
   type GroupView,
   Interner,
@@ -17,13 +19,11 @@ import {
   serializeGroup,
 } from './groupStates.fixture.js';
 import type { Append } from './shardedTexts.fixture.js';
-import { type CoordinatorEvent, coordinatorMachine } from './transaction.js';
-import { commandsToSend, eventForResponse, middleParticipants } from './transactionDriver.js';
 import type {
   ParticipantResult,
   TransactionCommand,
   TransactionRecord,
-} from './transactionOrder.js';
+} from './transactionCommand.js';
 
 /** The operations to interleave. Shard n starts in group n. */
 export interface Scenario {

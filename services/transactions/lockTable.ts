@@ -3,9 +3,9 @@
  * a transaction's commands.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { ChurnMap } from '../../actors/pending/passingMap.js';
-import type { ShardObjection } from '../shards/shardable.js';
-import type { CommandResult, ParticipantResult } from './transactionOrder.js';
+import { ChurnMap } from '../../actors/pending/churnMap.js';
+import type { ShardObjection } from '../shardable/shardable.js';
+import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 
 /** The interface that a participant needs from its sharded state machine. */
 export interface ParticipantHost<C, R> {

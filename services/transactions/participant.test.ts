@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { Participant } from './participant.js';
 import { type Append, shardedTexts } from './shardedTexts.fixture.js';
-import type { TransactionCommand } from './transactionOrder.js';
+import type { TransactionCommand } from './transactionCommand.js';
 
 function createParticipant(group: string) {
   const machine = shardedTexts();

@@ -7,7 +7,7 @@
  * commands harmless.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { SequenceMap } from '../../actors/pending/numbered.js';
+import { SequenceMap } from '../../actors/pending/sequenceMap.js';
 import { LockTable, type ParticipantHost, type ShardLock } from './lockTable.js';
 import type {
   AbortReason,
@@ -16,7 +16,7 @@ import type {
   ResultsByGroup,
   TransactionCommand,
   TransactionRecord,
-} from './transactionOrder.js';
+} from './transactionCommand.js';
 
 type CommandOf<C, R, T extends TransactionCommand<C, R>['order']> = Extract<
   TransactionCommand<C, R>,

@@ -3,14 +3,14 @@
  * in every order. Groups are real state machines, and the servers that answer may be stale.
  */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import { parseRedirect } from '../shards/shardable.js';
-import type { ShardReading } from '../shards/shardChanges.js';
+import { parseRedirect } from '../shardable/shardable.js';
 import { jsonShardCodec } from '../shards/shardCodec.js';
 import type { ShardedStateMachine } from '../shards/sharded.js';
 import type { ShardOrder, ShardVerdict } from '../shards/shardOrder.js';
 import { initialGroupState, restoreGroup, serializeGroup } from './groupStates.fixture.js';
 import { type PartReadResult, readTransaction } from './readTransaction.js';
-import type { ParticipantResult, TransactionCommand } from './transactionOrder.js';
+import type { ShardReading } from './shardChanges.js';
+import type { ParticipantResult, TransactionCommand } from './transactionCommand.js';
 
 type Machine = ShardedStateMachine<any, any, any, any>;
 

@@ -8,7 +8,7 @@
  * in another group.
  */
 import type { Clock } from '../../actors/time/clock.js';
-import type { ShardReading } from '../shards/shardChanges.js';
+import type { ShardReading } from './shardChanges.js';
 
 /** The part of a read that one group serves. */
 export interface ReadPart<Q> {

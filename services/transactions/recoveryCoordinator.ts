@@ -2,17 +2,17 @@
  * The recovery coordinator. It runs on the leader of the first participant, and finishes the
  * transactions whose original coordinator is dead, slow or partitioned away.
  */
-import type { Office } from '../../actors/applying/office.js';
-import { SequenceMap } from '../../actors/pending/numbered.js';
+import type { Office } from '../../actors/applying/leaderContext.js';
+import { SequenceMap } from '../../actors/pending/sequenceMap.js';
 import type { Cancel } from '../../actors/time/clock.js';
+import { Coordinator } from './coordinator.js';
 import type { Participant } from './participant.js';
 import type { TransactionCodec } from './transactionCodec.js';
-import { Coordinator } from './transactionDriver.js';
 import type {
   ParticipantResponse,
   TransactionCommand,
   TransactionRecord,
-} from './transactionOrder.js';
+} from './transactionCommand.js';
 
 /** Executes commands in other groups. */
 export interface GroupExecutor<C> {

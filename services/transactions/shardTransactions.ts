@@ -2,15 +2,15 @@
  * Connects two-phase commit to one group's sharded state machine: applies protocol commands,
  * reports locks, and runs the recovery coordinator while this server leads.
  */
-import type { LeaveOffice, Office } from '../../actors/applying/office.js';
+import type { LeaveOffice, Office } from '../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import type { Shardable, ShardObjection } from '../shards/shardable.js';
-import type { Shards } from '../shards/shardRanges.js';
+import type { Shardable, ShardObjection } from '../shardable/shardable.js';
+import type { Shards } from '../shardable/shardRanges.js';
 import type { LockHolder, ShardLock } from './lockTable.js';
 import { type PackedTransactions, Participant } from './participant.js';
 import { type GroupExecutor, RecoveryCoordinator } from './recoveryCoordinator.js';
 import type { TransactionCodec } from './transactionCodec.js';
-import type { ParticipantResult } from './transactionOrder.js';
+import type { ParticipantResult } from './transactionCommand.js';
 
 /** A lock of this age, in ms, prevents a move of its shard from starting. */
 const lockAgeMaxMs = 500;

@@ -1,5 +1,5 @@
 /** A shardable test state machine with one text per shard. Commands append to a text. */
-import type { Shardable } from '../shards/shardable.js';
+import type { Shardable } from '../shardable/shardable.js';
 
 export interface Append {
   readonly shard: number;

@@ -37,16 +37,16 @@
  * Atomicity is not guaranteed for a transaction in flight when a participant is lost.
  */
 import type { Clock } from '../../actors/time/clock.js';
-import type { ShardObjection } from '../shards/shardable.js';
-import type { LivenessProbe } from './signsOfLife.js';
-import { Coordinator, type CoordinatorResult } from './transactionDriver.js';
+import type { ShardObjection } from '../shardable/shardable.js';
+import { Coordinator, type CoordinatorResult } from './coordinator.js';
+import type { LivenessProbe } from './livenessProbe.js';
 import type {
   AbortReason,
   ParticipantResponse,
   ResultsByGroup,
   TransactionPart,
   TransactionRecord,
-} from './transactionOrder.js';
+} from './transactionCommand.js';
 
 export interface TransactOptions<C, R> {
   /** Splits the transaction by group. Called for each attempt, because shards move. */

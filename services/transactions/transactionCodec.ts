@@ -1,5 +1,5 @@
 /** Encodings of the two-phase-commit protocol, for JSON and for binary state machines. */
-import type { ParticipantResult, TransactionCommand } from './transactionOrder.js';
+import type { ParticipantResult, TransactionCommand } from './transactionCommand.js';
 
 /**
  * Embeds the two-phase-commit protocol in a state machine's command and result types. `order`

@@ -17,7 +17,7 @@ import type { CommandId } from '../law.js';
 import type { Network } from '../network/network.js';
 import type { Observer } from '../observer.js';
 import type { Operation } from '../run.js';
-import { exactClock } from '../time/rightClock.js';
+import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { ClientPort } from './clientPort.js';
 

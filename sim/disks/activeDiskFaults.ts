@@ -6,7 +6,7 @@ import {
   addFaultCallback,
   type OnFaultEffect,
   reportMattered,
-} from '../faults/lasting.js';
+} from '../faults/overlappingFaults.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { SectorDisk } from './disk.js';
 import type { DiskOperation } from './diskRules.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { firstEntry } from '../../actors/founding.js';
+import { firstEntry } from '../../actors/bootstrap.js';
 import { server as productionMachine } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
 import { defaultBounds } from './bounds.js';

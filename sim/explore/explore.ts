@@ -20,7 +20,7 @@
  * would hide a state. Snapshots, reads, leases and liveness are not explored.
  */
 
-import { firstEntry } from '../../actors/founding.js';
+import { firstEntry } from '../../actors/bootstrap.js';
 import type { Leadership } from '../../machines/leadership.js';
 import { server as productionMachine, type ServerSnapshot } from '../../machines/server.js';
 import { defaultSettings, type Settings } from '../../machines/settings.js';

@@ -1,6 +1,6 @@
 /** Tests that what the facts omit does not affect a server's behaviour. */
 import { describe, expect, it } from 'vitest';
-import { firstEntry } from '../../actors/founding.js';
+import { firstEntry } from '../../actors/bootstrap.js';
 import { changeTo, settled } from '../../machines/change.js';
 import { type Configuration, encodeConfiguration } from '../../machines/configuration.js';
 import { proposal } from '../../machines/entry.js';

@@ -1,6 +1,5 @@
 /** Faults that destroy stored data: wiped, swapped or restored folders, and corrupt files. */
 
-import { draw, purposes } from '../chance.js';
 import {
   flipBit,
   misdirectSector,
@@ -10,6 +9,7 @@ import {
 } from '../disks/corruption.js';
 import type { DiskImage } from '../disks/diskRules.js';
 import { emptyFolder } from '../disks/folder.js';
+import { draw, purposes } from '../random.js';
 import type { Fault } from './fault.js';
 import type { FaultContext, FaultOf, FaultRules } from './faultContext.js';
 

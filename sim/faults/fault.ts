@@ -3,9 +3,9 @@
  * each kind to its implementation, and `docs/faults.md` has the table.
  */
 import type { MessageType } from '../../machines/messages.js';
-import type { Deed } from './deed.js';
+import type { Deed } from './trigger.js';
 
-export type { Deed } from './deed.js';
+export type { Deed } from './trigger.js';
 
 /**
  * Selects the server that a fault affects:

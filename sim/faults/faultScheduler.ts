@@ -8,7 +8,13 @@ import type { FaultCount } from '../run.js';
 import { resolveTarget } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Tracer } from '../tracer.js';
-import { type Deed, durabilityTriggersOf, isTrigger, isVote, triggersOf } from './deeds.js';
+import {
+  type Deed,
+  durabilityTriggersOf,
+  isTrigger,
+  isVote,
+  triggersOf,
+} from './detectTriggers.js';
 import { type Fault, type FaultWindow, targetOf } from './fault.js';
 import { beginFault, isSurvivable } from './faults.js';
 import { type Heal, nothingToHeal } from './heal.js';

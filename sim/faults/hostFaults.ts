@@ -4,7 +4,7 @@ import type { DiskOperation } from '../disks/diskRules.js';
 import type { Fault } from './fault.js';
 import type { FaultOf, FaultRules } from './faultContext.js';
 import { type Heal, nothingToHeal } from './heal.js';
-import { addFaultCallback } from './lasting.js';
+import { addFaultCallback } from './overlappingFaults.js';
 
 // ---- Processes and operator requests
 

@@ -7,7 +7,7 @@ import type { ServerId } from '../../machines/entry.js';
 import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { Heal } from './heal.js';
-import type { OnFaultEffect } from './lasting.js';
+import type { OnFaultEffect } from './overlappingFaults.js';
 
 /** Retry interval, in ms. */
 const retryIntervalMs = 10;

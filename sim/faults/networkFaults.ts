@@ -3,8 +3,8 @@
 import { ByteReader } from '../../actors/wire/bytes.js';
 import { decodeMessage } from '../../actors/wire/wire.js';
 import { WireError } from '../../actors/wire/wireError.js';
-import { draw, happens, purposes } from '../chance.js';
 import type { ConnectionMessage } from '../network/activeFaults.js';
+import { draw, happens, purposes } from '../random.js';
 import type { Fault } from './fault.js';
 import type { FaultContext, FaultOf, FaultRules } from './faultContext.js';
 

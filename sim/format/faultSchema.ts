@@ -1,6 +1,6 @@
 /** The JSON schema of faults, with one variant for each kind. */
 import type { MessageType } from '../../machines/messages.js';
-import { triggerDescriptions } from '../faults/deeds.js';
+import { triggerDescriptions } from '../faults/detectTriggers.js';
 import type { Fault, FaultKind } from '../faults/fault.js';
 import type { Schema } from './schema.js';
 

@@ -6,7 +6,7 @@ import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { Operation } from '../run.js';
 import type { Simulation } from '../simulation.js';
-import { exactClock } from '../time/rightClock.js';
+import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { GroupClient } from './groupClient.js';
 import type { GroupLoadItem } from './groupsSchedule.js';

@@ -1,6 +1,6 @@
 /** Tests the multi-group simulation with a state machine that sends commands to another group. */
 import { describe, expect, it } from 'vitest';
-import type { Office } from '../../actors/applying/office.js';
+import type { Office } from '../../actors/applying/leaderContext.js';
 import { jsonCodec, type StateMachine } from '../../actors/applying/stateMachine.js';
 import type { Directions } from './groupClients.js';
 import { benignGroups, type GroupsSchedule } from './groupsSchedule.js';

@@ -6,10 +6,10 @@
 import type { StateMachine } from '../../actors/applying/stateMachine.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { server as serverMachine } from '../../machines/server.js';
-import { draw, purposes } from '../chance.js';
 import { Digest } from '../digest.js';
 import type { Heal } from '../faults/heal.js';
 import type { Law, Violation } from '../law.js';
+import { draw, purposes } from '../random.js';
 import type { FaultCount, Run } from '../run.js';
 import { Simulation } from '../simulation.js';
 import { VirtualClock } from '../time/virtualClock.js';

@@ -2,7 +2,7 @@
  * Generates concurrent key-value histories for testing checkers. Each operation takes effect at a
  * random time between its call and its return.
  */
-import { draw } from '../chance.js';
+import { draw } from '../random.js';
 import type { KvInput, KvValue } from './kv.js';
 import type { Operation } from './operation.js';
 

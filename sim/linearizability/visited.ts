@@ -6,7 +6,7 @@
  * configuration counts as visited if an earlier one has the same completed operations, the same
  * state, and a subset of its unknown operations.
  */
-import { draw } from '../chance.js';
+import { draw } from '../random.js';
 
 const wordBits = 32;
 const fullWord = 0xffffffff;

@@ -15,7 +15,7 @@ import {
   PendingRequests,
   type ResponseCallback,
   transportResponses,
-} from '../../actors/transport/pendingAnswers.js';
+} from '../../actors/transport/pendingRequests.js';
 import type {
   ForwardAnswer,
   Forwarded,
@@ -23,7 +23,7 @@ import type {
   ForwardStream,
 } from '../../actors/transport/transport.js';
 import { ByteWriter } from '../../actors/wire/bytes.js';
-import { draw, purposes } from '../chance.js';
+import { draw, purposes } from '../random.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { ActiveFaults } from './activeFaults.js';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Message } from '../../machines/messages.js';
-import { networkFaultHarness } from '../../properties/support/faultyWeather.js';
+import { networkFaultHarness } from '../../properties/support/networkFaultHarness.js';
 import { appendEntries, vote } from '../../properties/support/script.js';
 import type { Deviation } from '../schedule.js';
 import { VirtualClock } from '../time/virtualClock.js';

@@ -8,7 +8,7 @@ import { ByteReader, ByteWriter } from '../../actors/wire/bytes.js';
 import { decodeMessage, encodeMessage } from '../../actors/wire/wire.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
-import { draw, purposes } from '../chance.js';
+import { draw, purposes } from '../random.js';
 import type { Deviation } from '../schedule.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import type { ActiveFaults, OutgoingMessage } from './activeFaults.js';

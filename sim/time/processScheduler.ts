@@ -9,7 +9,7 @@ import {
   addFaultCallback,
   type OnFaultEffect,
   reportMattered,
-} from '../faults/lasting.js';
+} from '../faults/overlappingFaults.js';
 import type { VirtualClock } from './virtualClock.js';
 
 /**

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Disk, GrowingFile, ReadableFile, Release } from '../../actors/store/disk.js';
 import { SectorDisk } from '../../sim/disks/disk.js';
-import { resultOf } from './ask.js';
+import { resultOf } from './contractHelpers.js';
 import { diskContract } from './diskContract.js';
 import type { DiskUnderTest } from './diskUnderTest.js';
 import { type ContractFault, failureOf, faulty } from './faultInjection.fixture.js';

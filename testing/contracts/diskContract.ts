@@ -6,7 +6,7 @@ import type {
   ReadableFile,
   Release,
 } from '../../actors/store/disk.js';
-import { check, codeOf, decodeUtf8, encodeUtf8, errorOf, resultOf } from './ask.js';
+import { check, codeOf, decodeUtf8, encodeUtf8, errorOf, resultOf } from './contractHelpers.js';
 import { type DiskUnderTest, fileContent, fileNames } from './diskUnderTest.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 

@@ -1,6 +1,6 @@
 /** The subject of the disk contract, and helpers that read its files. */
 import type { Disk, Release } from '../../actors/store/disk.js';
-import { resultOf } from './ask.js';
+import { resultOf } from './contractHelpers.js';
 
 /** A prepared, empty disk, and a way to reopen it after a crash. */
 export interface DiskUnderTest {

@@ -6,8 +6,7 @@ import type {
   SnapshotWriter,
 } from '../../actors/store/logStore.js';
 import { entryKinds } from '../../machines/entry.js';
-import { check, codeOf, errorOf, resultOf } from './ask.js';
-import { compactionTests, logAfterSnapshotTests, snapshotTests } from './logStoreSnapshots.js';
+import { check, codeOf, errorOf, resultOf } from './contractHelpers.js';
 import {
   appendDurably,
   bootstrapError,
@@ -21,7 +20,8 @@ import {
   openStore,
   textEntry,
   voteWrite,
-} from './logStoreSteps.js';
+} from './logStoreHelpers.js';
+import { compactionTests, logAfterSnapshotTests, snapshotTests } from './logStoreSnapshots.js';
 import type { LogStoreUnderTest } from './logStoreUnderTest.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 

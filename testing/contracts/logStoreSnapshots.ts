@@ -7,7 +7,7 @@ import type {
   Write,
 } from '../../actors/store/logStore.js';
 import type { LogBase } from '../../machines/log.js';
-import { check, decodeUtf8, encodeUtf8, errorOf, resultOf } from './ask.js';
+import { check, decodeUtf8, encodeUtf8, errorOf, resultOf } from './contractHelpers.js';
 import {
   appendDurably,
   checkRecovered,
@@ -19,7 +19,7 @@ import {
   openStore,
   textEntry,
   voteWrite,
-} from './logStoreSteps.js';
+} from './logStoreHelpers.js';
 import type { LogStoreUnderTest } from './logStoreUnderTest.js';
 import type { ContractTests } from './runner.js';
 

@@ -1,8 +1,8 @@
 /** The contract suite for `Shardable` state machines, built-in or custom, for any test runner. */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
-import type { Shardable, ShardPiece } from '../../services/shards/shardable.js';
-import type { Shards } from '../../services/shards/shardRanges.js';
-import { check } from './ask.js';
+import type { Shardable, ShardPiece } from '../../services/shardable/shardable.js';
+import type { Shards } from '../../services/shardable/shardRanges.js';
+import { check } from './contractHelpers.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 
 type Machine = Shardable<any, any, any, any>;

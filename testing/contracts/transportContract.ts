@@ -1,7 +1,7 @@
 /** The contract suite for `Transport` implementations, built-in or custom, for any test runner. */
 import type { Transport, TransportNotice } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
-import { check } from './ask.js';
+import { check } from './contractHelpers.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 import { responseTests, streamClosingTests } from './transportForwarding.js';
 import { joiningTests, reachTests } from './transportMembership.js';

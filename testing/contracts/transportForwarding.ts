@@ -8,7 +8,7 @@ import type {
   ForwardStream,
   Transport,
 } from '../../actors/transport/transport.js';
-import { check } from './ask.js';
+import { check } from './contractHelpers.js';
 import type { ContractTests } from './runner.js';
 import {
   closeTransport,

@@ -11,7 +11,7 @@ import type {
   TransportNotice,
 } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
-import { check } from './ask.js';
+import { check } from './contractHelpers.js';
 import type { ContractTests } from './runner.js';
 import {
   awaitConnection,

@@ -6,7 +6,7 @@ import type {
 } from '../../actors/transport/transport.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { AppendEntriesRequest } from '../../machines/messages.js';
-import { check } from './ask.js';
+import { check } from './contractHelpers.js';
 
 /** Two unopened transports, for the servers `a` and `b`, that can reach each other once open. */
 export interface TransportPair {

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
-import { sampleOf } from '../../../properties/support/extent.js';
+import { sampleOf } from '../../../properties/support/sampling.js';
 import { SectorDisk } from '../../../sim/disks/disk.js';
 import type { KeepSector } from '../../../sim/disks/diskRules.js';
 import type { LogStore, Recovered } from '../logStore.js';

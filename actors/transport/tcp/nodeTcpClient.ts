@@ -16,11 +16,10 @@ import { type Address, invalidAddressMessage, parseAddress } from '../address.js
 import { ClientHandshake } from '../handshake.js';
 import { handshakeMsDefault } from '../handshakeFormat.js';
 import { PeerErrorReporter } from '../peerErrorReporter.js';
-import { type ResponseCallback, transportResponses } from '../pendingAnswers.js';
+import { type ResponseCallback, transportResponses } from '../pendingRequests.js';
 import { formatAddress, ServerAddresses } from '../serverAddresses.js';
 import type { ForwardAnswer, ForwardRequest, TransportNotice } from '../transport.js';
 import { dial } from './nodeTcpDial.js';
-import { validatePlainText, validateToken } from './nodeTcpFlaw.js';
 import {
   respondAsync,
   type StreamLimits,
@@ -28,6 +27,7 @@ import {
   tooManyWatches,
 } from './nodeTcpForwardStream.js';
 import { watchesMaxDefault } from './nodeTcpLimits.js';
+import { validatePlainText, validateToken } from './nodeTcpSecurity.js';
 import { TlsCredentials, type TlsSource } from './nodeTls.js';
 
 /** Options of the native client. Sizes are in bytes, times in ms. */

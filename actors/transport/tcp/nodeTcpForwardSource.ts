@@ -12,7 +12,7 @@ import {
   type ForwardedRequest,
   isLongLivedRequest,
 } from '../forwardFormat.js';
-import { transportResponses } from '../pendingAnswers.js';
+import { transportResponses } from '../pendingRequests.js';
 import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport.js';
 import type { ConnectionHandler, TcpConnection } from './nodeTcpConnection.js';
 import { type StreamLimits, tooManyWatches } from './nodeTcpForwardStream.js';

@@ -7,7 +7,7 @@ import { largePayloadBytesMin } from '../../wire/wire.js';
 import { WireError } from '../../wire/wireError.js';
 import { decodeForwardResponse, encodeForwardRequest } from '../forwardFormat.js';
 import type { DialerHandshake } from '../handshake.js';
-import { PendingRequests, type ResponseCallback, transportResponses } from '../pendingAnswers.js';
+import { PendingRequests, type ResponseCallback, transportResponses } from '../pendingRequests.js';
 import { olderReleaseMessage, requiredFeatureLevel } from '../requestLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport.js';
 import type { TcpConnection } from './nodeTcpConnection.js';

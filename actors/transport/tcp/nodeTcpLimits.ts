@@ -1,7 +1,7 @@
 /** Options of the TCP transport, and their defaults. */
 import { messageBytesMaxDefault } from '../../wire/frame.js';
 import { handshakeMsDefault } from '../handshakeFormat.js';
-import { requestsMaxDefault } from '../pendingAnswers.js';
+import { requestsMaxDefault } from '../pendingRequests.js';
 import type { TlsSource } from './nodeTls.js';
 
 /** Options of the TCP transport; all are optional. Sizes are in bytes, times in ms. */

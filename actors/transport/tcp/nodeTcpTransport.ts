@@ -24,13 +24,13 @@ import type {
 import type { TcpConnection } from './nodeTcpConnection.js';
 import { TcpContext } from './nodeTcpContext.js';
 import { DuplicateIdDetector } from './nodeTcpDuplicateIds.js';
-import { createTokenCheck, validatePlainText, validateToken } from './nodeTcpFlaw.js';
 import { type ForwardSourceOptions, TcpForwardSource } from './nodeTcpForwardSource.js';
 import { type StreamLimits, TcpForwardStream, unopenedStream } from './nodeTcpForwardStream.js';
 import { type ProbeCallback, probeJoiningServer } from './nodeTcpHandshake.js';
 import { type TcpLimits, type TcpOptions, tcpLimits } from './nodeTcpLimits.js';
 import { TcpLinks } from './nodeTcpLink.js';
 import { TcpListener } from './nodeTcpListener.js';
+import { createTokenCheck, validatePlainText, validateToken } from './nodeTcpSecurity.js';
 import { TlsCredentials } from './nodeTls.js';
 
 /** Creates a TCP transport. It does no I/O until `open`, which also reports invalid options. */

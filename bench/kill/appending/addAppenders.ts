@@ -1,5 +1,5 @@
 /** Creates the workers of a run, each with its own client. */
-import { draw } from '../../../sim/chance.js';
+import { draw } from '../../../sim/random.js';
 import { randomStreams } from '../randomStreams.js';
 import type { FailoverOptions } from './appender.js';
 import { ClerkAppender } from './clerkAppender.js';

@@ -3,7 +3,7 @@
  * append is applied at most once.
  */
 
-import { AsyncClient } from '../../../actors/client/promisingClient.js';
+import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
 import { systemClock } from '../../../actors/time/clock.js';
 import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';

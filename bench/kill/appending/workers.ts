@@ -1,7 +1,7 @@
 /** Workers that append tags sequentially and record each outcome in the history. */
 
 import { sleep } from '../../../cli/polling.js';
-import { draw } from '../../../sim/chance.js';
+import { draw } from '../../../sim/random.js';
 import type { AppendHistory } from '../history.js';
 import { randomStreams } from '../randomStreams.js';
 import type { Appender } from './appender.js';

@@ -4,7 +4,7 @@
  */
 import type { Redis } from 'ioredis';
 import { sleep } from '../../../cli/polling.js';
-import { draw } from '../../../sim/chance.js';
+import { draw } from '../../../sim/random.js';
 import { connectRedis } from '../appending/redisAppender.js';
 import { randomStreams } from '../randomStreams.js';
 import { violationLine } from '../verify.js';

@@ -4,7 +4,7 @@
 import { mkdirSync } from 'node:fs';
 import { waitFor } from '../../../cli/polling.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
-import { draw } from '../../../sim/chance.js';
+import { draw } from '../../../sim/random.js';
 import { withCluster } from '../../harness/processCluster.js';
 import { RaftchartCluster } from '../../harness/raftchartCluster.js';
 import { fetchGroups } from '../../shards/shardedCluster.js';

@@ -7,7 +7,7 @@ import { surveyFolder } from '../../../actors/membership/survey.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { groupName } from '../../../services/kv/hosting/groupName.js';
 import { groupFolder, inspectGroups } from '../../../services/kv/nodeKvFolder.js';
-import { CliError, throwAsCliError } from '../../refusal.js';
+import { CliError, throwAsCliError } from '../../cliError.js';
 import { bootstrapServers, emptyServers } from '../bootstrapCluster.js';
 import type { ClusterPlan, PlannedServer } from '../clusterPlan.js';
 import { groupPort } from './groupPorts.js';

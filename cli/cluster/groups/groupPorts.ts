@@ -2,8 +2,8 @@
 import type { Address } from '../../../actors/transport/address.js';
 import { parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
+import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
-import { CliError } from '../../refusal.js';
 
 /**
  * Distance between the ports of consecutive groups. The up to nine servers of `start` use the ports

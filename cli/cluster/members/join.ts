@@ -17,10 +17,10 @@ import { groupFolder } from '../../../services/kv/nodeKvFolder.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import type { ShardConfiguration } from '../../../services/shards/shardConfiguration.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
+import { CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
-import { CliError, throwAsCliError } from '../../refusal.js';
 import { groupAddress, groupAddresses } from '../groups/groupPorts.js';
-import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../protection.js';
+import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../securityOptions.js';
 
 export interface JoinClusterOptions extends ProtectionOptions {
   readonly id: ServerId;

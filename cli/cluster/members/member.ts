@@ -3,8 +3,8 @@
  * cluster carries out a change on its own, so the command can be interrupted and repeated.
  */
 import type { MembersChange } from '../../../actors/membersFormat.js';
+import { CliError } from '../../cliError.js';
 import { repeatUntilAborted } from '../../polling.js';
-import { CliError } from '../../refusal.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import { changeForGroup, type GroupOptions, selectGroups } from '../groups/selectGroups.js';

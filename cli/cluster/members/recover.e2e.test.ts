@@ -4,8 +4,8 @@ import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { foundKvServer, groupFolder } from '../../../services/kv/nodeKvFolder.js';
+import { CliError } from '../../cliError.js';
 import { TempWorkspace } from '../../commandRun.fixture.js';
-import { CliError } from '../../refusal.js';
 import { type RecoverOptions, recover } from './recover.js';
 
 const servers = { s1: 'h:1', s2: 'h:2', s3: 'h:3' };

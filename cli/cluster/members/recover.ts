@@ -16,7 +16,7 @@ import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
 import { serversOf } from '../../../machines/configuration.js';
 import { inspectGroups } from '../../../services/kv/nodeKvFolder.js';
-import { CliError, throwAsCliError } from '../../refusal.js';
+import { CliError, throwAsCliError } from '../../cliError.js';
 import { wrapText } from '../../terminal/wrapText.js';
 import { folderContent } from '../bootstrapCluster.js';
 

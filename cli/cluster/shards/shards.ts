@@ -4,11 +4,11 @@
  */
 import type { Address } from '../../../actors/transport/address.js';
 import type { ShardsReport } from '../../../services/kv/hosting/shardsReport.js';
+import type { Shards } from '../../../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
-import type { Shards } from '../../../services/shards/shardRanges.js';
+import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { repeatUntilAborted } from '../../polling.js';
-import { CliError } from '../../refusal.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
 import { StopSignals } from '../../terminal/stopSignals.js';
 import { assertNoError, sendRedisCommands } from '../redisClient.js';

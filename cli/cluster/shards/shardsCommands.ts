@@ -1,6 +1,6 @@
 /** Defines the subcommands of `raftchart shards` and their help. */
 import { type Command, InvalidArgumentError } from 'commander';
-import type { Shards } from '../../../services/shards/shardRanges.js';
+import type { Shards } from '../../../services/shardable/shardRanges.js';
 import type { Actions } from '../../actions.js';
 import { addressesValue, addressText, groupValue } from '../../optionValues.js';
 import type { ShardsOptions } from './shards.js';

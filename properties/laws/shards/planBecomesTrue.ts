@@ -1,7 +1,7 @@
 /** Convergence: once the faults are over, no group keeps shards that its plan assigns elsewhere. */
 
+import { clipRanges } from '../../../services/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
-import { clipRanges } from '../../../services/shards/shardRanges.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 

@@ -1,7 +1,7 @@
 /** Changes a scenario's plan by group numbers, and waits for the groups to converge to it. */
 import { slotCodec } from '../../../services/kv/store/slots.js';
+import { ownerOf } from '../../../services/shardable/shardRanges.js';
 import { type ShardConfiguration, unplanned } from '../../../services/shards/shardConfiguration.js';
-import { ownerOf } from '../../../services/shards/shardRanges.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import type { LabTime } from '../../../sim/scenarios/lab/labTime.js';

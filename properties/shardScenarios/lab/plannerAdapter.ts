@@ -2,7 +2,7 @@
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
-import type { InstanceView } from '../../../services/replicated/instanceCommand.js';
+import type { InstanceView } from '../../../services/replicated/state/instanceCommand.js';
 import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
 import { type ShardConfiguration, unplanned } from '../../../services/shards/shardConfiguration.js';
 import type { ShardsContext } from '../../../services/shards/shards.js';

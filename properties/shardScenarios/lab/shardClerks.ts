@@ -4,8 +4,8 @@
  */
 import { encodeCommand, operation } from '../../../services/kv/store/kvCommand.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
+import { ownerOf } from '../../../services/shardable/shardRanges.js';
 import { type ShardConfiguration, unplanned } from '../../../services/shards/shardConfiguration.js';
-import { ownerOf } from '../../../services/shards/shardRanges.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { KvInput, KvValue } from '../../../sim/linearizability/kv.js';
 import { type Clerk, clerkOf } from '../../../sim/scenarios/clerks.js';

@@ -7,7 +7,7 @@ import type { ServerId } from '../../../machines/entry.js';
 import type { server as serverMachine } from '../../../machines/server.js';
 import type { Settings } from '../../../machines/settings.js';
 import { configurationEntry, entry, members } from '../script.js';
-import type { ServerSetup } from '../stage.js';
+import type { ServerSetup } from '../serverHarness.js';
 import { type ClientPacket, GoldenClient, responseOf } from './goldenClient.js';
 import { GoldenNetwork, type MessageSelection, type Packet } from './goldenNetwork.js';
 import { GoldenServer, type ServerEnvironment, type SharedTime } from './goldenServer.js';

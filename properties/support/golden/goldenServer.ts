@@ -11,11 +11,11 @@ import type { Effect, Persist, Send, SendChunk, StoreChunk } from '../../../mach
 import type { Entry, ProposedEntry, ServerId } from '../../../machines/entry.js';
 import { type Log, type LogBase, logStart } from '../../../machines/log.js';
 import type { Message } from '../../../machines/messages.js';
-import { changeRejectionReason } from '../../../machines/rules/changing.js';
+import { changeRejectionReason } from '../../../machines/rules/membership.js';
 import type { server as serverMachine } from '../../../machines/server.js';
 import { ManualClock } from '../manualClock.js';
 import { members } from '../script.js';
-import { ServerHarness, type ServerSetup } from '../stage.js';
+import { ServerHarness, type ServerSetup } from '../serverHarness.js';
 import {
   describeChanges,
   describeMessage,

@@ -2,7 +2,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { replaceServerRemedy } from '../../../actors/store/remedy.js';
 import { eventually } from '../../../properties/support/eventually.js';
-import { sampleOf, triesAll } from '../../../properties/support/extent.js';
+import { sampleOf, triesAll } from '../../../properties/support/sampling.js';
 import { FaultyCluster, redisClient, type TestServerId } from './faultyCluster.fixture.js';
 import { Ledger } from './ledger.fixture.js';
 

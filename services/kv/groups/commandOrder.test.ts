@@ -5,9 +5,9 @@
  */
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { keySlot } from '../store/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
 const names = ['main', 'main/2', 'main/3'];

@@ -3,9 +3,8 @@
  * entry: first optimistically from local replicas where possible, then validated with each group.
  */
 import type { Clock } from '../../../actors/time/clock.js';
-import { TimeSlicer } from '../../../actors/turnSlices.js';
-import type { ShardObjection } from '../../shards/shardable.js';
-import type { ShardReading } from '../../shards/shardChanges.js';
+import { TimeSlicer } from '../../../actors/timeSlicer.js';
+import type { ShardObjection } from '../../shardable/shardable.js';
 import {
   type PartReadResult,
   type ReadOutcome,
@@ -13,7 +12,8 @@ import {
   type ReadTransactionOptions,
   readTransaction,
 } from '../../transactions/readTransaction.js';
-import { ReadValidationBatcher } from '../../transactions/sharedReadings.js';
+import { ReadValidationBatcher } from '../../transactions/readValidationBatcher.js';
+import type { ShardReading } from '../../transactions/shardChanges.js';
 import type { Reply } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { decodeRedirect, slotCodec, slotsOf } from '../store/slots.js';

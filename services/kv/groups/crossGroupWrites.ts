@@ -3,18 +3,21 @@
  * split fails with CROSSSLOT, as every such command does in Redis Cluster.
  */
 import type { Clock } from '../../../actors/time/clock.js';
-import type { ShardObjection } from '../../shards/shardable.js';
-import { type BatchableOptions, TransactionBatcher } from '../../transactions/jointTransactions.js';
-import { LivenessProbe } from '../../transactions/signsOfLife.js';
+import type { ShardObjection } from '../../shardable/shardable.js';
+import type { SendCommand } from '../../transactions/coordinator.js';
+import { LivenessProbe } from '../../transactions/livenessProbe.js';
 import { type TransactionOutcome, transact } from '../../transactions/transact.js';
-import type { SendCommand } from '../../transactions/transactionDriver.js';
+import {
+  type BatchableOptions,
+  TransactionBatcher,
+} from '../../transactions/transactionBatcher.js';
 import { crossSlot } from '../protocol/errors.js';
+import { latin1 } from '../protocol/latin1.js';
 import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { defaultRedisLimits } from '../redis/limits.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { CommandReader, firstQueryOpcode, mergeCommands, operation } from '../store/kvCommand.js';
-import { latin1 } from '../store/latin1.js';
 import { slotCodec } from '../store/slots.js';
 import type { GroupAccess } from './hostedGroup.js';
 import { type SlotOwnerLookup, type SplitCommand, splitCommand } from './splitCommand.js';

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { FieldReader } from '../protocol/fields.js';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { commandPortContract } from '../redis/commandPort.contract.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { keySlot } from '../store/keySlot.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import { TransactionEncoder } from '../store/transactionEncoder.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import type { SlotGroup } from '../redis/slotMap.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
 const fronts = { s1: '10.0.0.1:7001', s2: '10.0.0.2:7001' };

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
-import { coalesceRanges, type Shards } from '../../shards/shardRanges.js';
+import { coalesceRanges, type Shards } from '../../shardable/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';

@@ -5,15 +5,15 @@
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ServerId } from '../../../machines/entry.js';
 import { ManualClock } from '../../../properties/support/manualClock.js';
-import type { ShardObjection } from '../../shards/shardable.js';
-import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
+import type { ShardObjection } from '../../shardable/shardable.js';
 import {
   coalesceRanges,
   overlap,
   type ShardRange,
   type Shards,
   subtractRange,
-} from '../../shards/shardRanges.js';
+} from '../../shardable/shardRanges.js';
+import type { ShardConfiguration } from '../../shards/shardConfiguration.js';
 import type { OpenMove, ShardStatus } from '../../shards/shardStatus.js';
 import { ShardTransactions } from '../../transactions/shardTransactions.js';
 import type { OnOutcome } from '../redis/commandPort.js';

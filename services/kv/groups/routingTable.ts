@@ -3,13 +3,19 @@
  * responses of remote groups, and the plan. An entry may be stale, in which case the group that
  * receives a request redirects it.
  */
+
+import {
+  ownerOf,
+  rangeContaining,
+  type Shards,
+  subtractRange,
+} from '../../shardable/shardRanges.js';
 import {
   isMember,
   type ShardConfiguration,
   supersedes,
   unplanned,
 } from '../../shards/shardConfiguration.js';
-import { ownerOf, rangeContaining, type Shards, subtractRange } from '../../shards/shardRanges.js';
 import type { OpenMove, ShardStatus } from '../../shards/shardStatus.js';
 import { slotCount } from '../store/keySlot.js';
 import type { HostedGroup } from './hostedGroup.js';

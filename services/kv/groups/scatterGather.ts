@@ -3,13 +3,13 @@
  * migrations: a group rejects a request unless it owns all of its slots, and the request is then
  * split in half and retried.
  */
-import type { Shards } from '../../shards/shardRanges.js';
+import type { Shards } from '../../shardable/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
+import { latin1 } from '../protocol/latin1.js';
 import { array, errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1 } from '../store/latin1.js';
 import { replyBytesMax } from '../store/operations/operation.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import { MovingGroups } from './movingGroups.fixture.js';
 
 const slots = { first: 0, last: 16_383 };

@@ -7,7 +7,7 @@
  * move.
  */
 import type { Clock } from '../../../actors/time/clock.js';
-import type { ShardObjection } from '../../shards/shardable.js';
+import type { ShardObjection } from '../../shardable/shardable.js';
 import { errorReply } from '../protocol/reply.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { onlyReads } from '../store/operations/runOperation.js';

@@ -3,13 +3,13 @@
  * slots and queries the current owner of each. A key that exists throughout is returned exactly
  * once, even if its slot migrates.
  */
-import type { Shards } from '../../shards/shardRanges.js';
+import type { Shards } from '../../shardable/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulkText, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import { hashRangeOf, readRanges, slotOfHash } from '../store/slotRanges.js';
 import type { RoutingTable } from './routingTable.js';
 import type { ShardRouter } from './shardRouter.js';

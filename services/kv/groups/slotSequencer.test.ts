@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulkText } from '../protocol/reply.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import type { SlotRequest } from './shardRouter.js';
 import { SlotSequencer } from './slotSequencer.js';
 

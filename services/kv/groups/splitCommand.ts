@@ -4,10 +4,10 @@
  */
 
 import { FieldReader } from '../protocol/fields.js';
+import { latin1 } from '../protocol/latin1.js';
 import { array, integer, ok, type Reply, replyType } from '../protocol/reply.js';
 import { keySlot } from '../store/keySlot.js';
 import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1 } from '../store/latin1.js';
 import { slotsOf } from '../store/slots.js';
 import { TransactionEncoder, type WatchedKey } from '../store/transactionEncoder.js';
 

@@ -5,7 +5,7 @@
 import type { Clock } from '../../../actors/time/clock.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import type { ShardNeighbours } from '../../shards/planExchange.js';
-import type { KvServerOptions } from '../kvServerOptions.js';
+import type { KvServerOptions } from '../server/kvServerOptions.js';
 import { type GroupConnection, RemoteGroup } from './remoteGroup.js';
 import type { GroupClient } from './shardsAdmin.js';
 

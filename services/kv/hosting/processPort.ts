@@ -1,8 +1,8 @@
 /** Combines the servers of a process into the one `CommandPort` behind its Redis front end. */
 import type { Clock } from '../../../actors/time/clock.js';
 import { GroupsPort, type GroupsPortOptions } from '../groups/groupsPort.js';
-import type { KvReport } from '../kvReport.js';
 import type { CommandPort, ProcessAdmin } from '../redis/commandPort.js';
+import type { KvReport } from '../server/kvReport.js';
 import { firstGroup } from './groupName.js';
 import type { RemoteMemory } from './groupsMemory.js';
 import { GroupsMemory } from './groupsMemory.js';

@@ -9,7 +9,7 @@
  */
 import type { RequestPort } from '../../../actors/client/sessionClient.js';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
-import { SequenceMap } from '../../../actors/pending/numbered.js';
+import { SequenceMap } from '../../../actors/pending/sequenceMap.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../../../actors/transport/transport.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';

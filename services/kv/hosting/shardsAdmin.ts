@@ -7,16 +7,16 @@
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import { parseAddress } from '../../../actors/transport/address.js';
+import { overlap, type Shards } from '../../shardable/shardRanges.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
-import { validatePlanEvent } from '../../shards/planning/flawOf.js';
 import {
   addressesOf,
   type ShardConfiguration,
   type ShardGroups,
 } from '../../shards/shardConfiguration.js';
 import type { ShardVerdict } from '../../shards/shardOrder.js';
-import { overlap, type Shards } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
+import { validatePlanEvent } from '../../shards/validatePlanEvent.js';
 import type { CommandPort, PortOutcome } from '../redis/commandPort.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
 import { slotCodec } from '../store/slots.js';

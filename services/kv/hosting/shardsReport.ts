@@ -1,8 +1,8 @@
 /** Builds the reply of RAFTCHART SHARDS: slot ownership and the progress of migrations. */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { ServerId } from '../../../machines/entry.js';
+import { type Shards, subtractRange } from '../../shardable/shardRanges.js';
 import { addressesOf, isMember, type ShardConfiguration } from '../../shards/shardConfiguration.js';
-import { type Shards, subtractRange } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
 
 export interface ShardsReport {

@@ -4,7 +4,7 @@
  * copying takes amortized constant time per byte. The chunks of a long message are collected
  * separately and copied once, when it is complete.
  */
-import { ByteAccumulator } from '../../../actors/wire/gatheredBytes.js';
+import { ByteAccumulator } from '../../../actors/wire/byteAccumulator.js';
 
 const emptyBuffer = new Uint8Array(0);
 /** Extra capacity for the start of the next message, which may arrive in the last chunk. */

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { latin1Bytes } from '../store/latin1.js';
 import { addIntegers, integerMax, integerMin, parseInteger } from './integer.js';
+import { latin1Bytes } from './latin1.js';
 
 const parse = (text: string) => parseInteger(latin1Bytes(text));
 const anyInteger = fc.bigInt({ min: integerMin, max: integerMax });

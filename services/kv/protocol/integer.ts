@@ -2,7 +2,7 @@
  * Parses and adds signed 64-bit decimal integers. Parsing is as strict as in Redis: no plus sign,
  * leading zeros, whitespace or overflow. Values beyond the safe range of a double are bigints.
  */
-import { latin1 } from '../store/latin1.js';
+import { latin1 } from './latin1.js';
 
 export const integerMax = 2n ** 63n - 1n;
 export const integerMin = -(2n ** 63n);

@@ -14,8 +14,9 @@
  *
  * Replies are shared and cached, so they must never be modified.
  */
-import { latin1Bytes } from '../store/latin1.js';
+
 import { fieldSize, putBytes, putField } from './fields.js';
+import { latin1Bytes } from './latin1.js';
 
 export type Reply = Uint8Array;
 

@@ -3,8 +3,8 @@
  * name. Offsets and views are valid only until the next request is parsed.
  */
 
-import { latin1 } from '../store/latin1.js';
 import { parseInteger } from './integer.js';
+import { latin1 } from './latin1.js';
 
 export interface Request {
   readonly bytes: Uint8Array;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { latin1Bytes } from '../protocol/latin1.js';
 import { commandFromRequest, encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1Bytes } from '../store/latin1.js';
 import { defaultRedisLimits } from './limits.js';
 import { RequestParser } from './resp.js';
 

@@ -3,9 +3,9 @@
  * machine with a manual clock.
  */
 import { describe, expect, it } from 'vitest';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { encodeCommand, operation, setFlag } from '../store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../store/kvStore.js';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
 
 export interface LocalPort extends CommandPort {

@@ -1,7 +1,7 @@
 /** Monotonic reads within a connection, and backpressure for long replies. */
 import { describe, expect, it } from 'vitest';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { encodeCommand, operation } from '../store/kvCommand.js';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import type { CommandPort, PortOutcome } from './commandPort.js';
 import { Pipeline } from './pipeline.js';
 import { ReplyWriter } from './respReply.js';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { latin1, latin1Bytes } from '../store/latin1.js';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { defaultRedisLimits } from './limits.js';
 import { type ParserLimits, RequestParser, splitInline } from './resp.js';
 

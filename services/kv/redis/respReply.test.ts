@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import {
   array,
   bulk,
@@ -15,7 +16,6 @@ import {
   statusReply,
   verbatim,
 } from '../protocol/reply.js';
-import { latin1, latin1Bytes } from '../store/latin1.js';
 import { ReplyWriter } from './respReply.js';
 
 function serialize(reply: Reply, version: 2 | 3): string {

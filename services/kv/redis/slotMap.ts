@@ -2,7 +2,7 @@
  * The assignment of slots to processes, for cluster-aware clients. It backs the CLUSTER commands
  * and MOVED redirects.
  */
-import type { Shards } from '../../shards/shardRanges.js';
+import type { Shards } from '../../shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
 import { slotCount } from '../store/keySlot.js';
 

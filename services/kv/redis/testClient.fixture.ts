@@ -3,7 +3,7 @@
  * ticks under the test's control.
  */
 
-import { latin1, latin1Bytes } from '../store/latin1.js';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import type { CommandPort } from './commandPort.js';
 import { type ConnectionOutput, RedisConnection } from './connection.js';
 import { defaultRedisLimits, type RedisLimits } from './limits.js';

@@ -8,9 +8,9 @@
  */
 
 import { FieldReader } from '../protocol/fields.js';
+import { latin1 } from '../protocol/latin1.js';
 import { array, type Reply, replyType, withRespVersion } from '../protocol/reply.js';
 import { argument, type Request } from '../protocol/request.js';
-import { latin1 } from '../store/latin1.js';
 import { TransactionEncoder, type WatchedKey, watchedBytes } from '../store/transactionEncoder.js';
 import type { RespVersion } from './respReply.js';
 

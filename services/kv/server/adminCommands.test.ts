@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { bootstrapStore } from '../../../actors/founding.js';
+import { bootstrapStore } from '../../../actors/bootstrap.js';
 import type { Random } from '../../../actors/random.js';
 import { ServerActor } from '../../../actors/serverActor.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';

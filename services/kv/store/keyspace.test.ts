@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { latin1Bytes } from '../protocol/latin1.js';
 import { hashCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';
-import { latin1Bytes } from './latin1.js';
 
 const span = (text: string) => {
   const bytes = latin1Bytes(text);

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { encodeCommand, expireFlag, expiryFlag, operation, setFlag } from './kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from './kvStore.js';
-import { latin1, latin1Bytes } from './latin1.js';
 
 const encode = (opcode: number, flags: number, ...parts: readonly (string | number)[]) =>
   encodeCommand(opcode, flags, ...parts.map((part) => latin1Bytes(String(part))));

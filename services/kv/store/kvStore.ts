@@ -31,8 +31,8 @@
  */
 import type { AppliedEntry, Codec, StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { ServerId } from '../../../machines/entry.js';
-import type { Shardable } from '../../shards/shardable.js';
-import type { Shards } from '../../shards/shardRanges.js';
+import type { Shardable } from '../../shardable/shardable.js';
+import type { Shards } from '../../shardable/shardRanges.js';
 import type { Reply } from '../protocol/reply.js';
 import { slotCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';

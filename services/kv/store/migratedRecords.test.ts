@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { MalformedDataError } from '../protocol/fields.js';
+import { latin1Bytes } from '../protocol/latin1.js';
 import { slotCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';
 import { writeKvSnapshot } from './kvSnapshot.js';
-import { latin1Bytes } from './latin1.js';
 import { noExpiry } from './record.js';
 import { dropSlots, exportSlots, fitSlots, importSlots } from './slots.js';
 

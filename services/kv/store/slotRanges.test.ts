@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { keySlot, slotCount } from './keySlot.js';
 import { encodeCommand, operation } from './kvCommand.js';
 import { kvStateMachine, shardableKvStateMachine } from './kvStore.js';
-import { latin1, latin1Bytes } from './latin1.js';
 import { hashRangeOf } from './slotRanges.js';
 import { coversAllKeys, decodeRedirect, encodeRedirect, slotsOf } from './slots.js';
 import { TransactionEncoder } from './transactionEncoder.js';

@@ -1,9 +1,9 @@
 /** Encodes slot ranges as command arguments, and finds the keys in slot ranges. */
-import type { Shards } from '../../shards/shardRanges.js';
+import type { Shards } from '../../shardable/shardRanges.js';
+import { latin1Bytes } from '../protocol/latin1.js';
 import { hashCount, slotCount } from './keySlot.js';
 import type { Keyspace } from './keyspace.js';
 import type { CommandReader } from './kvCommand.js';
-import { latin1Bytes } from './latin1.js';
 import type { Leaf } from './leaf.js';
 import type { ByteSpan } from './record.js';
 

@@ -3,12 +3,12 @@
  * slots that a command touches, exports and imports slots in chunks, and encodes redirects.
  */
 
-import { bytesReadingsCodec } from '../../shards/readingsCodec.js';
-import type { ShardObjection, ShardPiece } from '../../shards/shardable.js';
+import type { ShardObjection, ShardPiece } from '../../shardable/shardable.js';
+import type { Shards } from '../../shardable/shardRanges.js';
 import type { ShardCodec } from '../../shards/shardCodec.js';
 import { decodeShardOrder, encodeShardOrder, type ShardVerdict } from '../../shards/shardOrder.js';
-import type { Shards } from '../../shards/shardRanges.js';
 import type { ShardStatus } from '../../shards/shardStatus.js';
+import { bytesReadingsCodec } from '../../transactions/readingsCodec.js';
 import { bytesTransactionCodec } from '../../transactions/transactionCodec.js';
 import {
   FieldReader,

@@ -1,5 +1,5 @@
 /** Finds the lines that match the regular expression in the parameter `pattern`, by file. */
-import type { MakeApp } from '../app.js';
+import type { MakeApp } from '../job/app.js';
 
 export const grep: MakeApp<string> = ({ pattern, ...unknownParameters }) => {
   const [unknownName] = Object.keys(unknownParameters);

@@ -1,5 +1,5 @@
 /** For each word, lists the number and the names of the files that contain it. */
-import type { MapReduceApp } from '../app.js';
+import type { MapReduceApp } from '../job/app.js';
 import { findWords } from './words.js';
 
 export const indexer: MapReduceApp<string> = {

@@ -1,5 +1,5 @@
 /** An inverted index: for each word and file, the count and a snippet of the first occurrence. */
-import type { MapReduceApp } from '../app.js';
+import type { MapReduceApp } from '../job/app.js';
 import { findWords } from './words.js';
 
 /** The number of characters in a snippet on each side of the word. */

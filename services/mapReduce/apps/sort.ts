@@ -2,7 +2,7 @@
  * Sorts lines by UTF-16 code units. Lines are range-partitioned by their first character, so the
  * concatenated outputs are sorted too.
  */
-import type { MapReduceApp } from '../app.js';
+import type { MapReduceApp } from '../job/app.js';
 
 /** Only ASCII is spread over the partitions. All other lines go to the last one. */
 const asciiCount = 128;

@@ -1,5 +1,5 @@
 /** Counts the occurrences of each word. */
-import type { MapReduceApp } from '../app.js';
+import type { MapReduceApp } from '../job/app.js';
 import { WordTable } from './wordTable.js';
 
 /** Reused by all map calls, so that V8 keeps its optimized code. */

@@ -3,7 +3,7 @@
  * replicated and immutable, so all workers compute the same splits and tasks can be plain numbers.
  */
 
-import type { Parameters } from '../app.js';
+import type { Parameters } from './app.js';
 
 export interface InputFile {
   /** The name passed to the map function, relative to `inFolder`. With `parts`, only a label. */

@@ -12,7 +12,7 @@ import { JobRefused } from '../job/jobRefused.js';
 import { discardJobFolder } from '../job/nodeJobFolders.js';
 import { jobAt, mapReduceMachines } from '../mapReduceMachines.js';
 import { watchState } from '../watchState.js';
-import { connectTo, type Entrance, type JobsConnection } from './nodeEntrance.js';
+import { connectTo, type Entrance, type JobsConnection } from './nodeConnect.js';
 import { assertWorkerCount, runWorkersAt } from './nodeRunWorkers.js';
 import { createJobPlan, type JobRequest, submit } from './nodeSubmit.js';
 import { defaultWorkerCount } from './nodeWorkerCount.js';

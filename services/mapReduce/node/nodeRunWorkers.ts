@@ -9,7 +9,7 @@ import type { ActorConnection } from '../../replicated/changes/follow.js';
 import type { Assignment } from '../job/assignment.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { JobEndWatcher } from '../jobEndWatcher.js';
-import { connectTo, type Entrance } from './nodeEntrance.js';
+import { connectTo, type Entrance } from './nodeConnect.js';
 import { runWorkerLoop } from './nodeWorker.js';
 import { workersMax } from './nodeWorkerCount.js';
 import { takeWorkerProcess, type WorkerProcess } from './nodeWorkerProcess.js';

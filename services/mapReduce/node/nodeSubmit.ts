@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { isEncoding } from '../../../actors/textEncoding.js';
 import type { ActorConnection } from '../../replicated/changes/follow.js';
-import type { Parameters } from '../app.js';
+import type { Parameters } from '../job/app.js';
 import { isOutputName, JobFolder } from '../job/jobFolder.js';
 import { type JobPlan, planDefaults, validateJobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
@@ -17,9 +17,9 @@ import {
   makeJobFolder,
   removeJobFolder,
 } from '../job/nodeJobFolders.js';
+import { builtInApps, loadApp } from '../loading/nodeLoadApp.js';
 import { boardAt, jobAt } from '../mapReduceMachines.js';
 import { resolveInputFiles } from './nodeInputFiles.js';
-import { builtInApps, loadApp } from './nodeLoadApp.js';
 
 /** A job as the user specifies it. Paths may be relative to the working directory. */
 export interface JobRequest

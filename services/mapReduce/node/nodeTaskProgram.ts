@@ -5,10 +5,10 @@
 import process from 'node:process';
 import { type Assignment, errorMessageOf, RecordFailure } from '../job/assignment.js';
 import type { ByteRange } from '../job/jobPlan.js';
+import { addErrorLocation } from '../loading/nodeErrorLocation.js';
 import { LastGasp, lastGaspDescriptor } from '../tasks/nodeLastGasp.js';
 import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
 import { endWithParent } from './nodeParentWatchdog.js';
-import { addErrorLocation } from './nodeThrownPlace.js';
 
 /** A message from the parent: the task to run. */
 export interface TaskRequest {

@@ -1,5 +1,5 @@
 /** A streaming k-way merge of sorted runs with a binary heap, and grouping of the result by key. */
-import type { Json } from '../app.js';
+import type { Json } from '../job/app.js';
 import { type KeyOrder, type KeyValues, valuesOf } from './pairLine.js';
 
 interface RunHead {

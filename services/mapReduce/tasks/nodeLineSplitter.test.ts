@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { linesOf } from '../app.js';
+import { linesOf } from '../job/app.js';
 import { LineSplitter, type LineSplitterOptions } from './nodeLineSplitter.js';
 
 interface LocatedLine {

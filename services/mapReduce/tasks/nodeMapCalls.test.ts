@@ -1,7 +1,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { setTimeout as pause, setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import type { Emit, Json, MapAnswer } from '../app.js';
+import type { Emit, Json, MapAnswer } from '../job/app.js';
 import { MapCalls } from './nodeMapCalls.js';
 
 type MapFunction = (emit: Emit<Json>) => MapAnswer<Json>;

@@ -12,7 +12,7 @@ import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import type { Emit, Json, MapAnswer } from '../app.js';
+import type { Emit, Json, MapAnswer } from '../job/app.js';
 import { collectGarbage } from './nodeGarbageCollection.js';
 
 /** The upper limit of the growing poll interval, in ms. */

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { type ContentsApp, type LinesApp, linesOf, type MapReduceApp } from '../app.js';
+import { type ContentsApp, type LinesApp, linesOf, type MapReduceApp } from '../job/app.js';
 import { type Assignment, RecordFailure } from '../job/assignment.js';
 import { examplePlan } from '../job/examplePlan.fixture.js';
 import { JobFolder } from '../job/jobFolder.js';

@@ -1,6 +1,6 @@
 /** A reduce task: merges one partition's intermediate files and reduces them into one output. */
 import { rmSync } from 'node:fs';
-import type { MapReduceApp } from '../app.js';
+import type { MapReduceApp } from '../job/app.js';
 import type { Assignment } from '../job/assignment.js';
 import { skippedToken } from '../job/jobTasks.js';
 import { groupPairs, mergeRuns } from './mergeRuns.js';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
-import { linesOf } from '../app.js';
+import { linesOf } from '../job/app.js';
 import type { ByteRange } from '../job/jobPlan.js';
 import { CurrentRecord } from './currentRecord.js';
 import { readSplit } from './nodeSplit.js';

@@ -1,8 +1,8 @@
 import { Readable, Writable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import type { MapReduceApp } from '../app.js';
 import { grep } from '../apps/grep.js';
 import { sort } from '../apps/sort.js';
+import type { MapReduceApp } from '../job/app.js';
 import { streamMap, streamReduce } from './nodeStreams.js';
 import { type KeyValues, parsePairLine } from './pairLine.js';
 

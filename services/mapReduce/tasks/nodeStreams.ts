@@ -4,9 +4,9 @@
  */
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
-import type { MapReduceApp } from '../app.js';
 import { toPlainUtf8 } from '../input/nodeDecodeInput.js';
 import { stripBom } from '../input/nodeUtf8.js';
+import type { MapReduceApp } from '../job/app.js';
 import { groupPairs } from './mergeRuns.js';
 import { LineSplitter } from './nodeLineSplitter.js';
 import { MapCalls } from './nodeMapCalls.js';

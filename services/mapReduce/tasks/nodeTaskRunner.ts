@@ -3,8 +3,8 @@
 import { withInputCheck } from '../input/nodeInputCheck.js';
 import type { Assignment, Perform } from '../job/assignment.js';
 import { JobFolder } from '../job/jobFolder.js';
-import { loadApp } from '../node/nodeLoadApp.js';
-import { withErrorLocations } from '../node/nodeThrownPlace.js';
+import { withErrorLocations } from '../loading/nodeErrorLocation.js';
+import { loadApp } from '../loading/nodeLoadApp.js';
 import { collectGarbage } from './nodeGarbageCollection.js';
 import type { LastGasp } from './nodeLastGasp.js';
 import { mapTask } from './nodeMapTask.js';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Json, MapReduceApp } from '../app.js';
+import type { Json, MapReduceApp } from '../job/app.js';
 import { hashPartition, PairBuffer, type Runs } from './pairBuffer.js';
 import { type KeyValues, valuesOf } from './pairLine.js';
 

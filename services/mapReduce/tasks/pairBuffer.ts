@@ -4,7 +4,7 @@
  *
  * Values are grouped by key, or combined into one, so only the distinct keys have to be sorted.
  */
-import type { Json, MapReduceApp } from '../app.js';
+import type { Json, MapReduceApp } from '../job/app.js';
 import { type KeyValues, keyOrder } from './pairLine.js';
 import { ValueChains } from './valueChains.js';
 

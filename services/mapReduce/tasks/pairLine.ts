@@ -2,7 +2,7 @@
  * The line format of pairs in intermediate files and streams: the key, a tab, and comma-separated
  * JSON values. A key with special characters is written as a JSON string.
  */
-import type { Json, MapReduceApp, Output } from '../app.js';
+import type { Json, MapReduceApp, Output } from '../job/app.js';
 
 /** A key and some of its values. */
 export interface KeyValues {

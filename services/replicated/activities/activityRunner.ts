@@ -4,7 +4,7 @@
  * is lost.
  */
 
-import type { Office } from '../../../actors/applying/office.js';
+import type { Office } from '../../../actors/applying/leaderContext.js';
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
 import { type Packed, pack } from '../packing/pack.js';
 import { packError } from '../packing/packedState.js';

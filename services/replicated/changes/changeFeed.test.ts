@@ -1,12 +1,12 @@
 /** Tests the responses to watches of instances. */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { InstanceChanges } from '../instanceCommand.js';
 import type { Instances } from '../instances.js';
 import { InstancesLog as Log } from '../instancesLog.fixture.js';
 import type { OldInstance } from '../releases.js';
 import { replicate } from '../replicate.js';
 import { limits } from '../sandbox/limits.js';
+import type { InstanceChanges } from '../state/instanceCommand.js';
 import { counter } from './changesCounter.fixture.js';
 
 const query = { machine: 'm', key: 'k', watch: true } as const;

@@ -2,7 +2,7 @@
  * Serves the long polls of remote watchers: returns an instance's changes after a version, or its
  * current state if those changes have been dropped.
  */
-import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../instanceCommand.js';
+import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import type { InstanceUpdate, Unsubscribe } from './watchable.js';
 import type { Watchers } from './watchers.js';

@@ -6,10 +6,10 @@
  * All watchers share the buffer, and a slow watcher never causes backpressure.
  */
 import type { EventObject } from 'xstate';
-import type { InstanceChange } from '../instanceCommand.js';
 import { pack } from '../packing/pack.js';
 import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
+import type { InstanceChange } from '../state/instanceCommand.js';
 
 /** One change to an instance, as a step produces it. */
 export interface Change {

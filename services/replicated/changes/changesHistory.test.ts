@@ -4,10 +4,10 @@
  */
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { InstanceChange, InstanceChanges } from '../instanceCommand.js';
 import type { Instances } from '../instances.js';
 import { pack } from '../packing/pack.js';
 import { replicate } from '../replicate.js';
+import type { InstanceChange, InstanceChanges } from '../state/instanceCommand.js';
 import { counter } from './changesCounter.fixture.js';
 import type { InstanceUpdate } from './watchable.js';
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { RaftError } from '../../../actors/raftError.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import type { InstanceChanges } from '../instanceCommand.js';
 import type { PackedState } from '../packing/packedState.js';
+import type { InstanceChanges } from '../state/instanceCommand.js';
 import { type ActorConnection, subscribeToInstance } from './follow.js';
 import {
   type InstanceUpdate,

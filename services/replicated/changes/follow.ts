@@ -3,11 +3,12 @@
  * process push their changes; remote servers are long-polled.
  */
 import type { EventObject } from 'xstate';
-import type { CallOptions, WatchOptions } from '../../../actors/client/promisingClient.js';
+import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import type { Stream } from '../../../actors/observing/stream.js';
 import { RaftError } from '../../../actors/raftError.js';
 import type { ReadOptions } from '../../../actors/server.js';
 import type { Clock } from '../../../actors/time/clock.js';
+import { type Packed, unpack } from '../packing/pack.js';
 import type {
   InstanceChange,
   InstanceChanges,
@@ -15,8 +16,7 @@ import type {
   InstanceResult,
   InstanceView,
   ReleaseTag,
-} from '../instanceCommand.js';
-import { type Packed, unpack } from '../packing/pack.js';
+} from '../state/instanceCommand.js';
 import {
   type InstanceUpdate,
   localInstances,

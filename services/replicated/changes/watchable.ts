@@ -1,7 +1,7 @@
 /** The interface through which code in the same process observes a server's instances. */
 import type { EventObject } from 'xstate';
-import type { ReleaseTag } from '../instanceCommand.js';
 import type { PackedState } from '../packing/packedState.js';
+import type { ReleaseTag } from '../state/instanceCommand.js';
 
 /** Cancels a subscription. Idempotent. */
 export type Unsubscribe = () => void;

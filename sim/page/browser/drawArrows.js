@@ -1,5 +1,5 @@
 /** Draws messages, steps, and the cursor with its chain of causes. */
-import { firstAfter } from './story.js';
+import { firstAfter } from './runModel.js';
 
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
 /** @typedef {import('../pageRun.js').Arrow} Arrow */

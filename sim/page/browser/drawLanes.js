@@ -1,7 +1,7 @@
 /** Draws the lane of each server: its role, its term, and its log underneath. */
 
 import { labelCrossings } from './drawArrows.js';
-import { firstAfter } from './story.js';
+import { firstAfter } from './runModel.js';
 
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
 /** @typedef {import('../pageRun.js').Lane} Lane */

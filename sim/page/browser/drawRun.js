@@ -2,9 +2,9 @@
 import { drawArrows, drawCauseChain, drawSteps } from './drawArrows.js';
 import { drawLanes, drawTerms } from './drawLanes.js';
 
-/** @typedef {import('./story.js').RunModel} RunModel */
-/** @typedef {import('./sight.js').Viewport} Viewport */
-/** @typedef {import('./stage.js').Layout} Layout */
+/** @typedef {import('./runModel.js').RunModel} RunModel */
+/** @typedef {import('./viewport.js').Viewport} Viewport */
+/** @typedef {import('./layout.js').Layout} Layout */
 
 /**
  * @typedef {object} Drawing The context that all draw functions share.

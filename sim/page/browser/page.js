@@ -7,12 +7,12 @@ import { drawMap, mapHeight } from './drawMap.js';
 import { drawRun } from './drawRun.js';
 import { copyToClipboard, createButton, elementById } from './elements.js';
 import { bindKeys } from './keys.js';
+import { canvasFont, Layout, themeColours } from './layout.js';
 import { formatTime, showPanel } from './panel.js';
 import { bindPointers } from './pointers.js';
+import { RunModel } from './runModel.js';
 import { Search } from './search.js';
-import { Viewport } from './sight.js';
-import { canvasFont, Layout, themeColours } from './stage.js';
-import { RunModel } from './story.js';
+import { Viewport } from './viewport.js';
 
 export class Page {
   cursor = 0;

@@ -1,7 +1,7 @@
 /** The side panel: the event at the cursor, its changes and its causes. */
 import { createButton, createElement, elementById } from './elements.js';
 
-/** @typedef {import('./story.js').RunModel} RunModel */
+/** @typedef {import('./runModel.js').RunModel} RunModel */
 /** @typedef {import('../pageRun.js').PageEvent} PageEvent */
 /** @typedef {import('../pageRun.js').ChartNode} ChartNode */
 

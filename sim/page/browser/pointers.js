@@ -2,7 +2,7 @@
 
 import { visibleArrows } from './drawArrows.js';
 import { elementById } from './elements.js';
-import { firstAfter } from './story.js';
+import { firstAfter } from './runModel.js';
 
 /** @typedef {import('./page.js').Page} Page */
 

@@ -1,7 +1,7 @@
 /** The search field: finds the events that contain all words, and steps through them. */
 import { elementById } from './elements.js';
 
-/** @typedef {import('./story.js').RunModel} RunModel */
+/** @typedef {import('./runModel.js').RunModel} RunModel */
 
 export class Search {
   /** @type {readonly number[]} */

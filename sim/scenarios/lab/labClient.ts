@@ -3,7 +3,7 @@ import { SessionClient } from '../../../actors/client/sessionClient.js';
 import type { CallOutcome } from '../../../machines/client/clientContext.js';
 import { ClientPort } from '../../clients/clientPort.js';
 import type { CommandId } from '../../law.js';
-import { exactClock } from '../../time/rightClock.js';
+import { exactClock } from '../../time/exactClock.js';
 import type { LabCluster } from './labCluster.js';
 import type { Task } from './task.js';
 

@@ -1,6 +1,7 @@
 /** The labs' network faults: an unreliable network, and one that reorders responses. */
-import { draw, happens } from '../../chance.js';
+
 import type { NetworkFault } from '../../network/activeFaults.js';
+import { draw, happens } from '../../random.js';
 
 const lossPercent = 10;
 const requestDelayMaxMs = 26;

@@ -1,5 +1,5 @@
 /** Virtual time, randomness and tasks for lab tests. Several clusters may share the clock. */
-import { draw } from '../../chance.js';
+import { draw } from '../../random.js';
 import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioFailed.js';
 import { startTask, type Task, type TaskHandle } from './task.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { latin1Bytes } from '../../protocol/latin1.js';
 import { errorReply } from '../../protocol/reply.js';
 import { keySlot } from '../../store/keySlot.js';
-import { latin1Bytes } from '../../store/latin1.js';
 import { localPort } from '../commandPort.contract.js';
 import type { SlotGroup, SlotMap } from '../slotMap.js';
 import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';

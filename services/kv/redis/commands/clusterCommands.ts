@@ -2,9 +2,10 @@
  * CLUSTER and related commands, for cluster-aware clients that send each command to the leader of
  * its keys' group. This is optional: any process forwards any command.
  */
-import { coalesceRanges, type Shards } from '../../../shards/shardRanges.js';
+import { coalesceRanges, type Shards } from '../../../shardable/shardRanges.js';
 import { notAnInteger } from '../../protocol/errors.js';
 import { FieldReader } from '../../protocol/fields.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
 import {
   array,
   bulkText,
@@ -20,7 +21,6 @@ import {
 import { argument, argumentText, integerArgument } from '../../protocol/request.js';
 import { keySlot, slotCount } from '../../store/keySlot.js';
 import { encodeCommand, operation } from '../../store/kvCommand.js';
-import { latin1Bytes } from '../../store/latin1.js';
 import { hashRangeOf, rangeArguments } from '../../store/slotRanges.js';
 import type { RedisSession } from '../session.js';
 import { type SlotGroup, type SlotProcess, standaloneSlotMap } from '../slotMap.js';

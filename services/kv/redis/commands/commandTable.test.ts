@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { latin1Bytes } from '../../store/latin1.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
 import { localPort } from '../commandPort.contract.js';
 import { type FrontEndOptions, testFrontEnd } from '../testClient.fixture.js';
 import { findCommand, redisCommands } from './commandTable.js';

@@ -2,9 +2,9 @@
 
 import { invalidExpireTime, notAnInteger } from '../../protocol/errors.js';
 import { integerMin } from '../../protocol/integer.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
 import type { Reply } from '../../protocol/reply.js';
 import { integerArgument, type Request } from '../../protocol/request.js';
-import { latin1Bytes } from '../../store/latin1.js';
 
 export interface ExpiryRules {
   /** Milliseconds per unit of the argument. */

@@ -1,6 +1,7 @@
 /** Commands on keys, independent of their values. */
 
 import { databaseOutOfRange, notAnInteger, syntaxError } from '../../protocol/errors.js';
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { errorReply, type Reply } from '../../protocol/reply.js';
 import {
   argument,
@@ -18,7 +19,6 @@ import {
   operation,
   renameFlag,
 } from '../../store/kvCommand.js';
-import { latin1, latin1Bytes } from '../../store/latin1.js';
 import {
   allArgumentsKeys,
   type CommandHandler,

@@ -1,6 +1,7 @@
 /** Commands on the whole keyspace: SCAN, KEYS, RANDOMKEY, DBSIZE and FLUSHALL. */
-import type { Shards } from '../../../shards/shardRanges.js';
+import type { Shards } from '../../../shardable/shardRanges.js';
 import { notAnInteger, syntaxError } from '../../protocol/errors.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
 import {
   array,
   bulkText,
@@ -19,7 +20,6 @@ import {
   type Request,
 } from '../../protocol/request.js';
 import { encodeCommand, operation, scanFlag } from '../../store/kvCommand.js';
-import { latin1Bytes } from '../../store/latin1.js';
 import { rangeArguments } from '../../store/slotRanges.js';
 import type { RedisSession } from '../session.js';
 import { type CommandHandler, command, noKeys, type RedisCommand } from './command.js';

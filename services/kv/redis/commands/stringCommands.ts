@@ -1,10 +1,10 @@
 /** Commands on strings, and the parsing of the options of SET and GETEX. */
 import { notAnInteger, syntaxError, wrongArity } from '../../protocol/errors.js';
 import { integerMin } from '../../protocol/integer.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
 import { errorReply, type Reply } from '../../protocol/reply.js';
 import { argument, integerArgument, keyword, type Request } from '../../protocol/request.js';
 import { commandFromRequest, encodeCommand, operation, setFlag } from '../../store/kvCommand.js';
-import { latin1Bytes } from '../../store/latin1.js';
 import type { RedisSession } from '../session.js';
 import {
   allArgumentsKeys,

@@ -2,7 +2,7 @@
  * Exact decimal arithmetic for INCRBYFLOAT, so that 0.1 + 0.2 is 0.3 on every server. Redis uses
  * `long double` and prints 17 decimal places.
  */
-import { latin1 } from '../latin1.js';
+import { latin1 } from '../../protocol/latin1.js';
 
 /** The value `digits / 10^places`. */
 export interface Decimal {

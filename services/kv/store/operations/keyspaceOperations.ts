@@ -1,5 +1,6 @@
 /** Operations on the whole keyspace or on slot ranges. */
 import { globFilter } from '../../protocol/globMatch.js';
+import { latin1 } from '../../protocol/latin1.js';
 import {
   array,
   bulk,
@@ -11,7 +12,6 @@ import {
   type Reply,
 } from '../../protocol/reply.js';
 import { slotCount } from '../keySlot.js';
-import { latin1 } from '../latin1.js';
 import type { ByteSpan } from '../record.js';
 import { countKeysIn, hashRangeOf, keyAtRank, readRanges } from '../slotRanges.js';
 import { dropSlots } from '../slots.js';

@@ -2,10 +2,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FieldReader } from '../../protocol/fields.js';
+import { latin1, latin1Bytes } from '../../protocol/latin1.js';
 import { keyHash } from '../keySlot.js';
 import { encodeCommand, operation } from '../kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../kvStore.js';
-import { latin1, latin1Bytes } from '../latin1.js';
 import { TransactionEncoder } from '../transactionEncoder.js';
 
 const command = (opcode: number, ...parts: readonly (string | number)[]) =>

@@ -8,9 +8,9 @@ import {
   wouldOverflow,
 } from '../../protocol/errors.js';
 import { addIntegers, parseInteger } from '../../protocol/integer.js';
+import { latin1Bytes } from '../../protocol/latin1.js';
 import { array, bulk, integer, nil, ok, type Reply, replyType } from '../../protocol/reply.js';
 import { setFlag } from '../kvCommand.js';
-import { latin1Bytes } from '../latin1.js';
 import {
   type ByteSpan,
   noExpiry,

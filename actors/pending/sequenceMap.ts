@@ -1,0 +1,117 @@
+/**
+ * A map for mostly ascending integer keys that are mostly removed in order, backed by a ring
+ * buffer.
+ *
+ * A plain Map is slow here because of V8's garbage collector. Under churn a Map is repeatedly
+ * rehashed, and each old table points to the next. Once one table is promoted to the old
+ * generation, all later ones survive until a full collection. That can cost a quarter of a server's
+ * CPU time.
+ */
+import { ChurnMap } from './churnMap.js';
+
+const slotsMin = 64;
+/** A ring larger than this is released when it becomes empty. */
+const slotsKeptMax = 4_096;
+
+export class SequenceMap<T extends object> {
+  /** The ring. Its length is a power of two, and a key's low bits select its slot. */
+  #slots = emptySlots<T>(slotsMin);
+  /** The ring holds keys from `#first` up to, but excluding, `#end`. */
+  #first = 0;
+  #end = 0;
+  /** The number of occupied slots. */
+  #count = 0;
+  /**
+   * Entries with keys below `#first`, moved out so that a long-lived one does not grow the ring.
+   */
+  #stragglers = new ChurnMap<number, T>();
+
+  get size(): number {
+    return this.#count + this.#stragglers.size;
+  }
+
+  get(key: number): T | undefined {
+    if (key < this.#first) return this.#stragglers.get(key);
+    return key < this.#end ? this.#slots[key & (this.#slots.length - 1)] : undefined;
+  }
+
+  /** Inserts or replaces the value for a key. */
+  set(key: number, value: T): void {
+    const canRebase = this.#count === 0 && (key >= this.#first || this.#stragglers.size === 0);
+    if (canRebase) this.#first = this.#end = key;
+    if (key < this.#first) return this.#stragglers.set(key, value);
+    if (key >= this.#end) this.#extendTo(key);
+    const slot = key & (this.#slots.length - 1);
+    if (this.#slots[slot] === undefined) this.#count++;
+    this.#slots[slot] = value;
+  }
+
+  /** Removes and returns the value for a key, if there is one. */
+  take(key: number): T | undefined {
+    const value = this.get(key);
+    if (value === undefined) return undefined;
+    if (key < this.#first) this.#stragglers.delete(key);
+    else this.#clearSlot(key);
+    return value;
+  }
+
+  /** Returns all values in key order. */
+  all(): T[] {
+    const stragglers = [...this.#stragglers.all].sort(([a], [b]) => a - b);
+    const values = stragglers.map(([, value]) => value);
+    for (let key = this.#first; key < this.#end; key++) {
+      const value = this.get(key);
+      if (value !== undefined) values.push(value);
+    }
+    return values;
+  }
+
+  /** Removes and returns all values in key order. */
+  takeAll(): T[] {
+    const values = this.all();
+    this.#slots = emptySlots(slotsMin);
+    this.#first = this.#end;
+    this.#count = 0;
+    this.#stragglers = new ChurnMap();
+    return values;
+  }
+
+  /** Extends the ring to a new highest key, by growing it or moving its oldest entries out. */
+  #extendTo(key: number): void {
+    while (this.#count > 0 && key - this.#first >= this.#slots.length) {
+      if (2 * this.#count >= this.#slots.length) this.#grow();
+      else {
+        const [first, value] = [this.#first, this.get(this.#first)!];
+        this.#clearSlot(first);
+        this.#stragglers.set(first, value);
+      }
+    }
+    if (this.#count === 0) this.#first = key;
+    this.#end = key + 1;
+  }
+
+  #clearSlot(key: number): void {
+    const slots = this.#slots;
+    const mask = slots.length - 1;
+    slots[key & mask] = undefined;
+    this.#count--;
+    if (this.#count > 0) while (slots[this.#first & mask] === undefined) this.#first++;
+    else {
+      this.#first = this.#end;
+      if (mask >= slotsKeptMax) this.#slots = emptySlots(slotsMin);
+    }
+  }
+
+  #grow(): void {
+    const length = 2 * this.#slots.length;
+    const slots = emptySlots<T>(length);
+    for (let key = this.#first; key < this.#end; key++) {
+      slots[key & (length - 1)] = this.get(key);
+    }
+    this.#slots = slots;
+  }
+}
+
+function emptySlots<T>(length: number): (T | undefined)[] {
+  return Array.from<T | undefined>({ length });
+}

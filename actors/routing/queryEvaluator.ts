@@ -1,0 +1,138 @@
+/**
+ * Evaluates confirmed queries against the local state, with backpressure: a result is computed only
+ * when the client can accept it, so results do not pile up for a slow reader.
+ */
+
+import { errorMessageOf } from '../applying/applier.js';
+import type { ReadCallback } from '../pending/readQueue.js';
+import type { ServerActor } from '../serverActor.js';
+import type { Cancel, Clock } from '../time/clock.js';
+import { TimeSlicer } from '../timeSlicer.js';
+import { omittedResultAt } from '../transport/forwardFormat.js';
+import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/transport.js';
+
+export interface QueryEvaluatorOptions {
+  readonly actor: ServerActor;
+  readonly clock: Clock;
+  /** Encodes a result of the state machine. */
+  readonly encodeValue: (value: unknown) => Uint8Array;
+}
+
+/** Results larger than this are computed by the forwarding server instead of being sent to it. */
+export const forwardedResultBytesMax = 64 * 1024;
+
+/** Backpressure: calls `run` when the client can accept a response. */
+export type Backpressure = (run: () => void) => void;
+
+type Respond = (response: ForwardAnswer) => void;
+
+/** A query for which the leader has confirmed a read index. */
+export interface ConfirmedQuery {
+  readonly payload: { readonly bytes: Uint8Array };
+  readonly done: Respond;
+  readonly whenRoom: Backpressure;
+  /** Deadline for applying the read index locally, in monotonic ms. */
+  readonly deadlineMs: number;
+}
+
+export class QueryEvaluator {
+  readonly #options: QueryEvaluatorOptions;
+  readonly #slices: TimeSlicer;
+  #isStopped = false;
+
+  constructor(options: QueryEvaluatorOptions) {
+    this.#options = options;
+    this.#slices = new TimeSlicer(options.clock);
+  }
+
+  /** Fails the remaining queries as `notDone`. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#slices.flush();
+  }
+
+  /** Evaluates a query once `index` has been applied locally. */
+  evaluateAt(index: number, { payload: what, done, whenRoom, deadlineMs }: ConfirmedQuery): void {
+    const { actor, clock } = this.#options;
+    whenAppliedLocally(index, { actor, clock, deadlineMs }, (rejection) => {
+      if (rejection === undefined) this.#evaluate(what.bytes, whenRoom, done);
+      else done({ type: 'notDone', reason: rejection });
+    });
+  }
+
+  /** Evaluates a forwarded query. A result above the sender's limit is replaced by the index. */
+  serveForwarded(forwarded: Forwarded): void {
+    const { bytes, answerBytesMax = Number.POSITIVE_INFINITY } = forwarded;
+    this.#evaluate(bytes, backpressureOf(forwarded), (response) => {
+      const isLarge = response.type === 'done' && response.bytes.length > answerBytesMax;
+      forwarded.answer(isLarge ? omittedResultAt(response.index) : response);
+    });
+  }
+
+  /** Evaluates a query when the time slice and backpressure allow, usually synchronously. */
+  #evaluate(query: Uint8Array, whenRoom: Backpressure, respond: Respond): void {
+    this.#slices.run(() => {
+      let bytes = 0;
+      whenRoom(() => {
+        const response = this.#runQuery(query);
+        if (response.type === 'done') bytes = response.bytes.length;
+        respond(response);
+      });
+      return bytes;
+    });
+  }
+
+  #runQuery(query: Uint8Array): ForwardAnswer {
+    const { actor, encodeValue } = this.#options;
+    if (this.#isStopped) return { type: 'notDone', reason: 'the server stopped' };
+    try {
+      const bytes = encodeValue(actor.stateMachine.query?.(query));
+      return { type: 'done', index: actor.lastApplied, bytes };
+    } catch (error) {
+      return { type: 'threw', message: errorMessageOf(error) };
+    }
+  }
+}
+
+/** Returns a request's backpressure hook, or one that runs immediately if it has none. */
+export function backpressureOf(request: Forwarded): Backpressure {
+  return request.whenRoom === undefined ? (run) => run() : (run) => request.whenRoom!(run);
+}
+
+/** Returns the query with a size limit for its forwarded result. */
+export function withResultLimit({ kind, bytes }: ForwardRequest): ForwardRequest {
+  return {
+    kind,
+    sessionId: 0,
+    sequence: 0,
+    firstUnacknowledged: 0,
+    bytes,
+    answerBytesMax: forwardedResultBytesMax,
+  };
+}
+
+/** The server to wait for, and the deadline on its monotonic clock. */
+export interface ApplyWaitOptions {
+  readonly actor: ServerActor;
+  readonly clock: Clock;
+  readonly deadlineMs: number;
+}
+
+/** Calls `done` once: when `index` is applied locally, or with the reason why it was not. */
+export function whenAppliedLocally(
+  index: number,
+  options: ApplyWaitOptions,
+  done: ReadCallback,
+): void {
+  const { actor, clock, deadlineMs } = options;
+  if (actor.lastApplied >= index) return done(undefined);
+  let cancelTimer: Cancel = () => {};
+  const cancelWait = actor.whenApplied(index, (rejection) => {
+    cancelTimer();
+    done(rejection);
+  });
+  cancelTimer = clock.schedule(Math.max(0, deadlineMs - clock.monotonicMs()), () => {
+    cancelWait();
+    done(`this server did not apply index ${index} in time`);
+  });
+}

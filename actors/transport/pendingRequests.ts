@@ -1,0 +1,51 @@
+/** Tracks the pending requests of one stream, so that each gets exactly one response. */
+import { SequenceMap } from '../pending/sequenceMap.js';
+import type { ForwardAnswer } from './transport.js';
+
+/** Default limit on the pending requests of a stream. Further requests get *not done* at once. */
+export const requestsMaxDefault = 65_536;
+
+/** Responses that the transport generates itself. */
+export const transportResponses = {
+  /** The request was never sent. */
+  notConnected: { type: 'notDone', reason: 'no connection' },
+  /** The request was not processed because too many are pending. */
+  overloaded: { type: 'notDone', reason: 'overloaded' },
+  /** The request arrived at a server without a request handler. */
+  noHandler: { type: 'notDone', reason: 'that server takes no requests' },
+  /** The request was sent, and its outcome is unknown. */
+  streamEnded: { type: 'unknown', reason: 'the connection ended before the answer' },
+} as const satisfies Record<string, ForwardAnswer>;
+
+/** Receives the response to a request. */
+export type ResponseCallback = (response: ForwardAnswer) => void;
+
+/** The callbacks of pending requests, by request id. */
+export class PendingRequests {
+  readonly #pending = new SequenceMap<ResponseCallback>();
+  #lastId = 0;
+
+  get size(): number {
+    return this.#pending.size;
+  }
+
+  /** Registers a callback and returns its request id. Ids start at 1. */
+  add(callback: ResponseCallback): number {
+    const id = ++this.#lastId;
+    this.#pending.set(id, callback);
+    return id;
+  }
+
+  /** Delivers the response to request `id`. Returns false if that request is not pending. */
+  settle(id: number, response: ForwardAnswer): boolean {
+    const callback = this.#pending.take(id);
+    if (callback === undefined) return false;
+    callback(response);
+    return true;
+  }
+
+  /** Delivers the same response to all pending requests, oldest first. */
+  settleAll(response: ForwardAnswer): void {
+    for (const callback of this.#pending.takeAll()) callback(response);
+  }
+}

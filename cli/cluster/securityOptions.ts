@@ -1,0 +1,102 @@
+/**
+ * Command-line options that secure the Raft port: TLS, a client token, or explicit trust in the
+ * network. `docs/security.md` describes what each protects against.
+ */
+import { readFileSync } from 'node:fs';
+import type { Command } from 'commander';
+import type { TlsOptions } from '../../actors/transport/tcp/nodeTls.js';
+import { CliError } from '../cliError.js';
+
+export interface ProtectionOptions {
+  /** Paths of the servers' CA certificate, and of this process's certificate and key. */
+  readonly tlsCa?: string;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  /** Servers only: path of the CA certificate for native clients. */
+  readonly tlsClientCa?: string;
+  /** Path of the token that native clients must present. */
+  readonly clientTokenFile?: string;
+  readonly plainTextBeyondLoopback?: boolean;
+}
+
+/** Adds the security options of a server. */
+export function addServerProtection(serve: Command): Command {
+  serve
+    .option('--tls-ca <file>', 'certificate of the CA that signed the servers; turns on TLS')
+    .option(
+      '--tls-cert <file>',
+      'certificate of this server, for the URI raftchart://<cluster>/<id>',
+    )
+    .option('--tls-key <file>', 'key of that certificate')
+    .option(
+      '--tls-client-ca <file>',
+      'certificate of the CA that signed native clients, if it differs',
+    )
+    .option(
+      '--client-token-file <file>',
+      'file with the secret for native clients without a certificate',
+    );
+  return addPlainTextOption(serve);
+}
+
+/** Adds the security options of a native client. */
+export function addClientProtection(command: Command): Command {
+  command
+    .option('--tls-ca <file>', 'certificate of the CA that signed the servers, if they use TLS')
+    .option('--tls-cert <file>', 'certificate of this client, unless it has a token')
+    .option('--tls-key <file>', 'key of that certificate')
+    .option(
+      '--client-token-file <file>',
+      'file with the secret for native clients without a certificate',
+    );
+  return addPlainTextOption(command);
+}
+
+function addPlainTextOption(command: Command): Command {
+  const text = 'allow other machines without TLS: any host that reaches the port has full control';
+  return command.option('--plain-text-beyond-loopback', text);
+}
+
+/** Fails with a usage error if a server has some but not all of the required TLS options. */
+export function assertServerTls(options: ProtectionOptions, command: Command): void {
+  const { tlsCa, tlsCert, tlsKey, tlsClientCa } = options;
+  const hasAnyOption = [tlsCa, tlsCert, tlsKey, tlsClientCa].some((file) => file !== undefined);
+  const hasRequiredOptions = [tlsCa, tlsCert, tlsKey].every((file) => file !== undefined);
+  if (hasAnyOption && !hasRequiredOptions)
+    command.error('error: TLS needs --tls-ca, --tls-cert and --tls-key');
+}
+
+/**
+ * Fails with a usage error if a client's TLS options are inconsistent. A client needs no
+ * certificate.
+ */
+export function assertClientTls(options: ProtectionOptions, command: Command): void {
+  const { tlsCa, tlsCert, tlsKey } = options;
+  const isKeyPairIncomplete = (tlsCert === undefined) !== (tlsKey === undefined);
+  const isCaMissing = tlsCa === undefined && tlsCert !== undefined;
+  if (!isKeyPairIncomplete && !isCaMissing) return;
+  command.error('error: TLS needs --tls-ca, and --tls-cert and --tls-key together or a token');
+}
+
+/** Returns the paths of the TLS files, or undefined if TLS is off. */
+export function tlsPathsOf(options: ProtectionOptions): TlsOptions | undefined {
+  const { tlsCa: ca, tlsCert: cert, tlsKey: key, tlsClientCa: clientCa } = options;
+  return ca === undefined ? undefined : { ca, cert, key, clientCa };
+}
+
+/**
+ * Reads a token file, without its trailing newline. Throws a {@link CliError} if it is unreadable
+ * or empty.
+ */
+export function readTokenFile(file: string | undefined): string | undefined {
+  if (file === undefined) return undefined;
+  let token: string;
+  try {
+    token = readFileSync(file, 'utf8').replace(/\r?\n$/u, '');
+  } catch (error) {
+    const { message } = error as Error;
+    throw new CliError(`the client token cannot be read: ${message}`, { cause: error });
+  }
+  if (token !== '') return token;
+  throw new CliError(`the file ${file} is empty; write the token of native clients into it`);
+}

@@ -1,0 +1,66 @@
+/** The parsed options of the `raftchart mapreduce` subcommands. */
+import type { Address } from '../../actors/transport/address.js';
+import type { Parameters } from '../../services/mapReduce/job/app.js';
+import type { InitOptions } from '../cluster/init.js';
+import type { ProtectionOptions } from '../cluster/securityOptions.js';
+
+/** A running cluster's addresses and the client's credentials. */
+export interface JobClusterOptions extends Omit<ProtectionOptions, 'tlsClientCa'> {
+  readonly cluster: readonly Address[];
+  readonly clusterName: string;
+}
+
+export interface MapReduceRunOptions extends Omit<JobClusterOptions, 'cluster'> {
+  readonly cluster?: readonly Address[];
+  readonly app: string;
+  readonly set: Parameters;
+  readonly reduce: number;
+  /** Default: one per processor, or 0 with a cluster. */
+  readonly workers?: number;
+  readonly out: string;
+  readonly splitBytes?: number;
+  readonly taskTimeoutMs?: number;
+  readonly taskLimitMs?: number;
+  readonly attempts?: number;
+  readonly skip?: boolean;
+  readonly separator?: string;
+  readonly encoding?: string;
+  readonly memoryBytes: number;
+}
+
+export interface MapReduceWorkerOptions extends JobClusterOptions {
+  readonly workers: number;
+  readonly memoryBytes: number;
+}
+
+export interface MapReduceServeOptions extends InitOptions, ProtectionOptions {
+  readonly found?: boolean;
+  /** The address to listen on, if it differs from this server's entry in `servers`. */
+  readonly listen?: Address;
+}
+
+export interface StreamOptions {
+  readonly app: string;
+  readonly set: Parameters;
+  /** The encoding of a mapper's input. */
+  readonly encoding?: string;
+  /** The text that a reducer prints between a key and its value. */
+  readonly separator?: string;
+}
+
+/** A subcommand with its arguments. */
+export type MapReduceInvocation =
+  | {
+      readonly type: 'run';
+      readonly files: readonly string[];
+      readonly options: MapReduceRunOptions;
+    }
+  | { readonly type: 'worker'; readonly options: MapReduceWorkerOptions }
+  | { readonly type: 'serve'; readonly options: MapReduceServeOptions }
+  | {
+      readonly type: 'status';
+      readonly job: string | undefined;
+      readonly options: JobClusterOptions;
+    }
+  | { readonly type: 'cancel'; readonly job: string; readonly options: JobClusterOptions }
+  | { readonly type: 'map' | 'reduce'; readonly options: StreamOptions };

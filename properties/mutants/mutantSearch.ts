@@ -1,0 +1,110 @@
+/**
+ * Searches for a violation caused by a mutant. Runs one random campaign for each seed, until a
+ * violation or the budget ends it. Falls back to the mutant's pinned schedule.
+ */
+import type { Violation } from '../../sim/law.js';
+import type { Case, Found } from '../search/assertLaws.js';
+import { drawn } from '../search/campaign.js';
+import { minimize } from '../search/minimize.js';
+import { type Mutant, withMutant } from './mutant.js';
+import { singleClusterSpace } from './searchSpace.js';
+
+export interface MutantSearchOptions {
+  readonly seeds: readonly number[];
+  /** Maximum number of runs per seed. */
+  readonly runsMax: number;
+  /** Time budget per seed, in ms. No run starts after it. */
+  readonly msMax: number;
+  /** Maximum number of runs for shrinking each violation. */
+  readonly shrinkRunsMax: number;
+  readonly nowMs: () => number;
+}
+
+/** A violation found with one seed, and the runs and time that it took. */
+export interface Detection extends Found {
+  readonly runs: number;
+  readonly ms: number;
+}
+
+export interface MutantSearchResult {
+  /** The result for each seed. */
+  readonly catches: readonly (Detection | undefined)[];
+  /** The result of the pinned schedule, which is played only if no seed found a violation. */
+  readonly pinned: Found | undefined;
+}
+
+/** The invariant name under which an exception in the simulation is reported. */
+const exceptionLawName = 'Whole Runs';
+/** Number of seeds to try with a pinned schedule. */
+const pinnedSeedCount = 40;
+
+/** Searches with each seed, then plays the pinned schedule if none found a violation. */
+export function searchMutant(mutant: Mutant, options: MutantSearchOptions): MutantSearchResult {
+  const catches = options.seeds.map((seed) => searchWithSeed(mutant, seed, options));
+  const isFound = catches.some((detection) => detection !== undefined);
+  if (isFound) return { catches, pinned: undefined };
+  const pinned = playPinned(mutant);
+  return { catches, pinned: pinned && shrink(mutant, pinned, options.shrinkRunsMax) };
+}
+
+/** Plays a case with the mutant active, and returns the violation. An exception counts as one. */
+export function violationWith(mutant: Mutant, testCase: Case): Violation | undefined {
+  const { machine, searchSpace: space = singleClusterSpace } = mutant;
+  try {
+    return withMutant(mutant, () => space.play(testCase, machine).violations[0]);
+  } catch (error) {
+    const detail = (error as Error).message;
+    return {
+      law: exceptionLawName,
+      sentence: 'A run finishes without throwing.',
+      detail,
+      at: endTimeOf(testCase),
+      server: '',
+    };
+  }
+}
+
+function endTimeOf({ schedule: { forMs, quietMs = 0 } }: Case): number {
+  return forMs + quietMs;
+}
+
+function searchWithSeed(
+  mutant: Mutant,
+  seed: number,
+  options: MutantSearchOptions,
+): Detection | undefined {
+  const { runsMax, msMax, shrinkRunsMax, nowMs } = options;
+  const { schedules } = mutant.searchSpace ?? singleClusterSpace;
+  const startMs = nowMs();
+  for (let number = 0; number < runsMax && nowMs() - startMs < msMax; number++) {
+    const testCase = drawn(schedules, seed, number);
+    const violation = violationWith(mutant, testCase);
+    if (violation === undefined) continue;
+    const ms = nowMs() - startMs;
+    const smallest = shrink(mutant, { violation, case: testCase }, shrinkRunsMax);
+    return { ...smallest, runs: number + 1, ms };
+  }
+  return undefined;
+}
+
+function shrink(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
+  // Do not shrink a run that throws: a smaller one might never terminate.
+  if (shrinkRunsMax === 0 || found.violation.law === exceptionLawName) return found;
+  const { schedule, seed } = found.case;
+  const findViolation = (candidate: Case['schedule']) =>
+    violationWith(mutant, { schedule: candidate, seed });
+  const smallest = minimize(schedule, findViolation, shrinkRunsMax);
+  return { violation: findViolation(smallest)!, case: { schedule: smallest, seed } };
+}
+
+/** Plays the mutant's pinned schedule with successive seeds, until one finds a violation. */
+export function playPinned(mutant: Mutant): Found | undefined {
+  const { pinned: schedule } = mutant;
+  if (schedule === undefined) return undefined;
+  for (let seed = 0; seed < pinnedSeedCount; seed++) {
+    const testCase = { schedule, seed };
+    const violation = violationWith(mutant, testCase);
+    if (violation !== undefined) return { violation, case: testCase };
+  }
+  return undefined;
+}

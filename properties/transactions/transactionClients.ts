@@ -1,0 +1,224 @@
+/**
+ * Simulated clients that coordinate their own transactions and may crash midway. Records the
+ * history that they observe.
+ */
+import type { ShardObjection } from '../../services/shardable/shardable.js';
+import { jsonShardCodec } from '../../services/shards/shardCodec.js';
+import type { SendCommand } from '../../services/transactions/coordinator.js';
+import { LivenessProbe } from '../../services/transactions/livenessProbe.js';
+import { type TransactionOutcome, transact } from '../../services/transactions/transact.js';
+import { TransactionBatcher } from '../../services/transactions/transactionBatcher.js';
+import type {
+  ParticipantResponse,
+  ResultsByGroup,
+  TransactionPart,
+} from '../../services/transactions/transactionCommand.js';
+import type { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
+import { exactClock } from '../../sim/time/exactClock.js';
+import type { ListStep, Transaction } from '../../sim/transactions/transaction.js';
+import { ReadClients } from './readClients.js';
+import { listShardOf, transactionOf } from './shardedLists.js';
+
+/** A transaction that a client requests. */
+export interface TransactionRequest {
+  readonly steps: readonly ListStep[];
+  /** The client crashes after sending this many protocol commands. Undefined means never. */
+  readonly diesAfter?: number | undefined;
+}
+
+type Steps = readonly ListStep[];
+type Output = NonNullable<Transaction['output']>[number];
+
+/** The transaction timeout, in virtual ms. */
+const timeoutMs = 2_500;
+
+const { transactions: codec } = jsonShardCodec;
+
+export class TransactionClients {
+  readonly history: Transaction[] = [];
+  /** The number of pending requests of clients that do not crash. */
+  waiting = 0;
+  /** The number of protocol commands sent so far. */
+  orders = 0;
+  /** Coverage counters. */
+  readonly sometimes = {
+    'several transactions were carried out as one': 0,
+    'several groups were read without their logs': 0,
+    'and that took more than one attempt': 0,
+  };
+  /** For clients that do not crash. Batches as soon as one transaction is in flight. */
+  readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
+  readonly #groups: SimulatedGroups;
+  readonly #names: readonly string[];
+  readonly #probes = new Map<number, LivenessProbe<ListStep, unknown>>();
+  /** The last known owner of each shard, shared by all clients. */
+  readonly #owners = new Map<number, string>();
+  readonly #reads: ReadClients;
+
+  constructor(groups: SimulatedGroups, names: readonly string[]) {
+    this.#groups = groups;
+    this.#names = names;
+    const groupOf = (shard: number) => this.#groupOf(shard);
+    this.#reads = new ReadClients({ groups, groupOf, moved: this.#onRedirect });
+  }
+
+  ask(client: number, request: TransactionRequest): void {
+    const [step, ...others] = request.steps;
+    const isPlain = others.length === 0 && request.diesAfter === undefined;
+    const isRead =
+      request.diesAfter === undefined && request.steps.every(({ type }) => type === 'read');
+    if (isPlain) this.#sendCommand(client, step!);
+    else if (isRead) this.#read(client, request);
+    else this.#transact(client, request);
+  }
+
+  /** Runs a read-only transaction, falling back to a locking one if validation keeps failing. */
+  #read(client: number, request: TransactionRequest): void {
+    const called = this.#groups.nowMs;
+    this.waiting++;
+    this.#reads.read(client, request.steps, (result) => {
+      this.waiting--;
+      if (result.type === 'changing') return this.#transact(client, request, called);
+      if (result.type === 'silent') return;
+      const { whole: output, isRepeated } = result;
+      const returned = this.#groups.nowMs;
+      this.history.push({ client, input: request, called, returned, outcome: 'done', output });
+      this.sometimes['several groups were read without their logs']++;
+      if (isRepeated) this.sometimes['and that took more than one attempt']++;
+    });
+  }
+
+  /** Sends a single step as an ordinary command, which may conflict with locks. */
+  #sendCommand(client: number, step: ListStep): void {
+    const { history } = this;
+    const called = this.#groups.nowMs;
+    const index = history.length;
+    history.push({ client, input: { steps: [step] }, called, outcome: 'unknown' });
+    this.waiting++;
+    this.#groups.request({ client, command: step }, ({ outcome, output }) => {
+      this.waiting--;
+      history[index] = { ...history[index]!, returned: this.#groups.nowMs, outcome };
+      if (outcome === 'done') history[index] = { ...history[index], output: [output as Output] };
+    });
+  }
+
+  readonly #onRedirect = ({ shard, to }: Pick<ShardObjection, 'shard' | 'to'>) => {
+    this.#owners.set(shard, to === '' ? this.#nextGroupFor(shard) : to);
+  };
+
+  #transact(
+    client: number,
+    { steps, diesAfter }: TransactionRequest,
+    called = this.#groups.nowMs,
+  ): void {
+    let indexesByGroup: ReadonlyMap<string, readonly number[]> = new Map();
+    const { history } = this;
+    const invocation = { client, input: { steps }, called };
+    const index = history.push({ ...invocation, outcome: 'unknown' }) - 1;
+    if (diesAfter === undefined) this.waiting++;
+    const done = (outcome: TransactionOutcome<unknown>) => {
+      if (diesAfter === undefined) this.waiting--;
+      const returned = this.#groups.nowMs;
+      history[index] = { ...invocation, returned, ...historyFieldsOf(outcome, indexesByGroup) };
+    };
+    const clock = exactClock(this.#groups.clock);
+    const options = {
+      parts: () => {
+        indexesByGroup = this.#indexesByGroup(steps);
+        return [...indexesByGroup].map(([group, indexes]) => ({
+          group,
+          commands: indexes.map((i) => steps[i]!),
+        }));
+      },
+      onRedirect: this.#onRedirect,
+      probe: this.#probeFor(client, diesAfter),
+      clock,
+      timeoutMs,
+    };
+    if (diesAfter !== undefined) return transact<ListStep, unknown>(options, done);
+    const groups = [...this.#indexesByGroup(steps).keys()];
+    this.#batcher.transact({ ...options, groups, size: steps.length }, done);
+  }
+
+  /** Returns a client's liveness probe. Clients that do not crash reuse theirs. */
+  #probeFor(client: number, diesAfter: number | undefined): LivenessProbe<ListStep, unknown> {
+    const clock = exactClock(this.#groups.clock);
+    const existing = diesAfter === undefined ? this.#probes.get(client) : undefined;
+    const probe = existing ?? new LivenessProbe(this.#crashingSender(client, diesAfter), clock);
+    if (diesAfter === undefined) this.#probes.set(client, probe);
+    return probe;
+  }
+
+  #groupOf(shard: number): string {
+    return this.#owners.get(shard) ?? this.#names[0]!;
+  }
+
+  #nextGroupFor(shard: number): string {
+    const next = this.#names.indexOf(this.#groupOf(shard)) + 1;
+    return this.#names[next % this.#names.length]!;
+  }
+
+  #indexesByGroup(steps: Steps): ReadonlyMap<string, readonly number[]> {
+    const indexesByGroup = new Map<string, number[]>();
+    for (const [index, step] of steps.entries()) {
+      const group = this.#groupOf(listShardOf(step));
+      indexesByGroup.set(group, [...(indexesByGroup.get(group) ?? []), index]);
+    }
+    return indexesByGroup;
+  }
+
+  /** A sender that crashes after `commandsMax` commands. The last one is still delivered. */
+  #crashingSender(
+    client: number,
+    commandsMax = Number.POSITIVE_INFINITY,
+  ): SendCommand<ListStep, unknown> {
+    let sentCount = 0;
+    return (group, protocolCommand, onResponse) => {
+      if (++sentCount > commandsMax) return;
+      this.orders++;
+      if (protocolCommand.order === 'begin' && transactionIdsIn(protocolCommand.parts).size > 1) {
+        this.sometimes['several transactions were carried out as one']++;
+      }
+      const command = codec!.order(protocolCommand);
+      this.#groups.request({ client, group, command }, ({ outcome, output }) => {
+        if (sentCount < commandsMax) onResponse(responseOf(outcome, output));
+      });
+    };
+  }
+}
+
+/** The ids of the transactions that append in these parts. */
+function transactionIdsIn(parts: readonly TransactionPart<ListStep>[]): ReadonlySet<string> {
+  const steps = parts.flatMap(({ commands }) => commands);
+  return new Set(
+    steps.flatMap((step) => (step.type === 'append' ? transactionOf(step.value) : [])),
+  );
+}
+
+function responseOf(
+  outcome: Transaction['outcome'],
+  output: unknown,
+): ParticipantResponse<unknown> {
+  const verdict = outcome === 'done' ? codec!.readAnswer(output) : undefined;
+  return verdict ?? { verdict: outcome === 'notDone' ? 'notDone' : 'unknown', reason: '' };
+}
+
+/** Converts a transaction's outcome into the fields of its history entry. */
+function historyFieldsOf(
+  outcome: TransactionOutcome<unknown>,
+  indexesByGroup: ReadonlyMap<string, readonly number[]>,
+): Pick<Transaction, 'outcome' | 'output'> {
+  if (outcome.type !== 'done') {
+    return { outcome: outcome.type === 'unknown' ? 'unknown' : 'notDone' };
+  }
+  const output: Output[] = [];
+  for (const [group, indexes] of indexesByGroup) {
+    for (const [i, index] of indexes.entries()) output[index] = outputOf(outcome.answers, group, i);
+  }
+  return { outcome: 'done', output };
+}
+
+function outputOf(results: ResultsByGroup<unknown>, group: string, index: number): Output {
+  const result = results[group]![index]!;
+  return 'result' in result ? (result.result as Output) : null;
+}

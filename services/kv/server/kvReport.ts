@@ -1,0 +1,43 @@
+/** The status report of a key-value server. */
+import type { Status } from '../../../actors/observing/status.js';
+import type { ServerId } from '../../../machines/entry.js';
+import type { MemoryLimit } from './memoryLimit.js';
+
+/** The reply of RAFTCHART STATUS: the Raft `Status` plus the service's own fields. */
+export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
+  readonly leaderId: ServerId | null;
+  readonly transferTo: ServerId | null;
+  /** Why the latest snapshot failed, or null. */
+  readonly snapshotError: string | null;
+  /** Memory used by the data and its limit, in bytes. A limit of 0 means none. */
+  readonly dataBytes: number;
+  readonly dataBytesMax: number;
+  /** The servers over their memory limit. While there are any, growing writes are rejected. */
+  readonly fullServers: readonly ServerId[];
+  readonly keys: number;
+  readonly expires: number;
+  /**
+   * For a process with several groups, each group's report by name. The other fields describe the
+   * first.
+   */
+  readonly groups?: Readonly<Record<string, KvReport>>;
+}
+
+export function kvReport(
+  status: Status,
+  snapshotError: string | undefined,
+  memory: MemoryLimit,
+  counts: { readonly keys: number; readonly expires: number },
+): KvReport {
+  const { leaderId = null, transferTo = null } = status;
+  const { usedBytes: dataBytes, maxBytes: dataBytesMax, fullServers } = memory;
+  const memoryFields = { dataBytes, dataBytesMax, fullServers };
+  return {
+    ...status,
+    leaderId,
+    transferTo,
+    snapshotError: snapshotError ?? null,
+    ...memoryFields,
+    ...counts,
+  };
+}

@@ -1,0 +1,59 @@
+/** The options of a key-value server. */
+import type { TlsSource } from '../../../actors/transport/tcp/nodeTls.js';
+import type { ServerId } from '../../../machines/entry.js';
+import type { Settings } from '../../../machines/settings.js';
+
+/** The server of one group. A group is a Raft cluster that holds some or all of the keys. */
+export interface KvGroupOptions {
+  /** Name of the cluster; `main/2` is the second group of the sharded cluster `main`. */
+  readonly cluster: string;
+  /** The Raft addresses (`host:port`) of all servers, including this one, by server id. */
+  readonly servers: Readonly<Record<ServerId, string>>;
+  /**
+   * The address to listen on (`host:port`), if it differs from this server's entry in `servers`.
+   */
+  readonly listen?: string;
+  /** The folder that holds this server's log. */
+  readonly folder: string;
+}
+
+export interface KvServerOptions extends KvGroupOptions {
+  /** This server's id, the same in each of its groups. */
+  readonly id: ServerId;
+  /** Further groups that this process hosts behind the same Redis port. Default: none. */
+  readonly groups?: readonly KvGroupOptions[] | undefined;
+  /** The host (default 127.0.0.1) and port for Redis clients. */
+  readonly redisHost?: string;
+  readonly redisPort: number;
+  /**
+   * The password that Redis clients must send with AUTH. Without `tls` and `clientToken`, it is
+   * also the token for native clients on other machines. Default: none.
+   */
+  readonly password?: string;
+  /**
+   * Treats every Redis client as cluster-aware, as Redis Cluster does: clients are redirected to a
+   * slot's leader, and keyspace commands cover only the slots that this process leads. Default
+   * false.
+   */
+  readonly isForClusters?: boolean | undefined;
+  /** Accepts Redis clients from other machines without a `password`. Default false. */
+  readonly noPasswordBeyondLoopback?: boolean | undefined;
+  /**
+   * TLS certificates for traffic between servers and native clients. Default: none, which allows
+   * only plain text on this machine.
+   */
+  readonly tls?: TlsSource | undefined;
+  /** The token that native clients without a certificate must present. Default: none. */
+  readonly clientToken?: string | undefined;
+  /** Allows connections to other machines without `tls`. Default false. */
+  readonly plainTextBeyondLoopback?: boolean | undefined;
+  /**
+   * `maxmemory`: the memory limit for the data, in bytes. Above it, writes that may grow the data
+   * are rejected. 0 means no limit. Default: a third of the container's or machine's memory beyond
+   * 256 MiB.
+   */
+  readonly dataBytesMax?: number | undefined;
+  /** How long `stop` waits for Redis clients to read their replies, in ms. Default 5,000. */
+  readonly drainMs?: number | undefined;
+  readonly settings?: Partial<Settings> | undefined;
+}

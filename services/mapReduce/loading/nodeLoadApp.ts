@@ -1,0 +1,89 @@
+/** Loads an app's module and validates its exports. */
+import { existsSync } from 'node:fs';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { type MakeApp, type MapReduceApp, type Parameters, validateApp } from '../job/app.js';
+import { errorMessageOf } from '../job/assignment.js';
+import { addErrorLocation } from './nodeErrorLocation.js';
+import { importModule } from './nodeImportModule.js';
+
+/** The names of the built-in apps. */
+export const builtInApps = ['wordCount', 'indexer', 'grep', 'sort', 'invertedIndex'] as const;
+
+/** An app could not be loaded. The one-line message names the problem and a remedy. */
+export class AppRefused extends Error {
+  constructor(message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.name = 'AppRefused';
+  }
+}
+
+/**
+ * Loads a built-in app by name, or a module by its absolute path. Rejects with {@link AppRefused}.
+ */
+export async function loadApp(app: string, parameters: Parameters = {}): Promise<MapReduceApp> {
+  const isBuiltIn = (builtInApps as readonly string[]).includes(app);
+  const url = isBuiltIn ? new URL(`../apps/${app}.js`, import.meta.url) : pathToFileURL(app);
+  if (!isBuiltIn) assertLoadable(app);
+  const loading = isBuiltIn ? import(url.href) : importModule(app);
+  const module = await loading.catch(async (cause: unknown) => {
+    throw new AppRefused(
+      isTypeScriptUnsupported(cause)
+        ? typeScriptUnsupportedMessage(app)
+        : await loadErrorMessage(app, cause),
+      { cause },
+    );
+  });
+  const { default: defaultExport, ...named } = module as { readonly default?: unknown };
+  const exported = validateApp(named) === undefined ? named : (defaultOf(defaultExport) ?? named);
+  const candidate =
+    typeof exported === 'function' ? createApp(app, exported as MakeApp, parameters) : exported;
+  const validationError = validateApp(candidate);
+  if (validationError !== undefined)
+    throw new AppRefused(`${fileURLToPath(url)} is not an app: ${validationError}`);
+  const [name] = typeof exported === 'function' ? [] : Object.keys(parameters);
+  if (name !== undefined)
+    throw new AppRefused(`the app ${app} takes no parameters, but got ${name}`);
+  return candidate as MapReduceApp;
+}
+
+/** Unwraps the nested default export that compilers generate for CommonJS. */
+function defaultOf(defaultExport: unknown): unknown {
+  const { __esModule: isCompiled, default: inner } = (defaultExport ?? {}) as Record<
+    string,
+    unknown
+  >;
+  return isCompiled === true ? inner : defaultExport;
+}
+
+function createApp(app: string, factory: MakeApp, parameters: Parameters): MapReduceApp {
+  try {
+    return factory(parameters);
+  } catch (cause) {
+    throw new AppRefused(`the app ${app}: ${errorMessageOf(addErrorLocation(cause))}`, { cause });
+  }
+}
+
+function assertLoadable(path: string): void {
+  if (!existsSync(path)) {
+    const builtInNames = builtInApps.join(', ');
+    throw new AppRefused(
+      `there is no app ${path}: name a file or a built-in app (${builtInNames})`,
+    );
+  }
+}
+
+/** Whether an import failed because neither Node nor a loader handles TypeScript. */
+function isTypeScriptUnsupported(error: unknown): boolean {
+  const { code, message } = error as NodeJS.ErrnoException;
+  return code === 'ERR_UNKNOWN_FILE_EXTENSION' && /\.[mc]?ts\b/iu.test(message);
+}
+
+function typeScriptUnsupportedMessage(app: string): string {
+  const remedies = "use Node 22.18 or later, or NODE_OPTIONS='--import tsx', or compile it";
+  return `Node ${process.version} by itself does not run TypeScript (${app}): ${remedies}`;
+}
+
+async function loadErrorMessage(app: string, cause: unknown): Promise<string> {
+  const { describeLoadError } = await import('./nodeLoadError.js');
+  return `the app ${app} cannot be loaded: ${describeLoadError(app, cause)}`;
+}

@@ -1,0 +1,32 @@
+/**
+ * Locates the syntax error in a module that failed to load. Node prints the location only for an
+ * uncaught error, so a child process imports the module again. That runs no user code, because all
+ * imported modules are compiled before any is evaluated.
+ */
+import { spawnSync } from 'node:child_process';
+import process from 'node:process';
+import { pathToFileURL } from 'node:url';
+import { errorMessageOf } from '../job/assignment.js';
+import { addErrorLocation, modulePath } from './nodeErrorLocation.js';
+import { inheritedFlags } from './nodeInheritedFlags.js';
+
+/** Timeout for the child process, in ms. After it, the location stays unknown. */
+const timeoutMs = 20_000;
+
+/** Describes in one line why a module cannot be loaded, with the source location if known. */
+export function describeLoadError(file: string, cause: unknown): string {
+  const located = addErrorLocation(cause);
+  if (located !== cause || !(cause instanceof SyntaxError)) return errorMessageOf(located);
+  const location = syntaxErrorLocation(pathToFileURL(file).href);
+  return location === undefined ? cause.message : `${cause.message} (${location})`;
+}
+
+/** Returns the file and line of the syntax error, if Node reports them. */
+function syntaxErrorLocation(url: string): string | undefined {
+  const program = `await import(${JSON.stringify(url)})`;
+  const flags = [...inheritedFlags(process.execArgv), '--input-type=module', '-e', program];
+  const options = { encoding: 'utf8', timeout: timeoutMs } as const;
+  const { stderr } = spawnSync(process.execPath, flags, options);
+  const [, file, line] = /^((?:file:|\/|[a-z]:\\).*):(\d+)$/imu.exec(stderr) ?? [];
+  return file === undefined ? undefined : `${modulePath(file)}:${line}`;
+}

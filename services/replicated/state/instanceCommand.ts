@@ -1,0 +1,99 @@
+/** The commands, queries and results of replicated machines, and their validation. */
+import type { EventObject } from 'xstate';
+import { type Packed, unpack } from '../packing/pack.js';
+import type { PackedState } from '../packing/packedState.js';
+import { limits } from '../sandbox/limits.js';
+
+/** Sends an event to the instance of `machine` with this key. */
+export interface InstanceCommand {
+  readonly machine: string;
+  /** At most 1,024 characters. */
+  readonly key: string;
+  /** Encoded with `pack`, which leaves plain JSON unchanged. */
+  readonly event: EventObject;
+  /** The sender's version of the machines. The first command in a log sets the log's version. */
+  readonly release?: number;
+}
+
+/** Says which version of the machines produced the states in a response. */
+export interface ReleaseTag {
+  /** The version of the machines; absent means 1. */
+  readonly release?: number;
+}
+
+/** The state of an instance after an event. */
+export interface InstanceResult extends InstanceView {
+  /** The log index of the event. */
+  readonly index: number;
+}
+
+/** Reads the state of an instance, or its changes. */
+export interface InstanceQuery {
+  readonly machine: string;
+  readonly key: string;
+  /** Requests {@link InstanceChanges}. Only such a query can be watched. */
+  readonly watch?: true;
+  /** With `watch`: the version of the previous response; absent in the first request. */
+  readonly after?: number;
+}
+
+/** One change to an instance. */
+export interface InstanceChange {
+  readonly version: number;
+  /** Absent if the instance was removed. */
+  readonly snapshot?: PackedState;
+  /** The events that the step emitted; absent if there were none. */
+  readonly emitted?: readonly Packed[];
+  /** An event from a timer or an activity on which the machine threw. */
+  readonly rejected?: { readonly event: Packed; readonly message: string };
+}
+
+/**
+ * The response to a watch: the changes after the requested version, in order. If the server has
+ * dropped them, or no version was given, it holds the current state instead (`compacted`). Passing
+ * `version` as the next `after` neither skips nor repeats a change.
+ */
+export type InstanceChanges = ReleaseTag &
+  (
+    | { readonly version: number; readonly changes: readonly InstanceChange[] }
+    | { readonly version: number; readonly compacted: true; readonly snapshot?: PackedState }
+  );
+
+/** The state of an instance. A query returns undefined if the instance does not exist. */
+export interface InstanceView extends ReleaseTag {
+  /** The number of the last change to this instance. */
+  readonly version: number;
+  readonly snapshot: PackedState;
+}
+
+export interface ResolvedAddress<Machine> {
+  readonly machine: Machine;
+  readonly key: string;
+}
+
+/** Resolves the target of a command or query. Throws for an unknown machine or an invalid key. */
+export function resolveAddress<Machine>(
+  { machine, key }: Partial<InstanceQuery>,
+  machines: ReadonlyMap<string, Machine>,
+): ResolvedAddress<Machine> {
+  const hosted = machines.get(machine as string);
+  if (hosted === undefined) {
+    const knownNames = [...machines.keys()].join(', ');
+    throw new Error(`there is no machine ${String(machine)}; known machines: ${knownNames}`);
+  }
+  const isValidKey = typeof key === 'string' && key.length > 0 && key.length <= limits.keyLengthMax;
+  if (!isValidKey)
+    throw new Error(`a key must be a string of 1 to ${limits.keyLengthMax} characters`);
+  return { machine: hosted, key };
+}
+
+/** Unpacks the event of a command. Throws if it is malformed or its type is reserved by XState. */
+export function unpackEvent({ event: packed }: Partial<InstanceCommand>): EventObject {
+  const event = unpack(packed, 'event') as Partial<EventObject> | null | undefined;
+  if (typeof event?.type !== 'string') throw new Error('an event must be an object with a type');
+  const { type } = event;
+  if (type.startsWith('xstate.') || type === '*') {
+    throw new Error(`event type ${type} is reserved by XState; choose another name`);
+  }
+  return event as EventObject;
+}

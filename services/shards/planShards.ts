@@ -1,0 +1,27 @@
+/** The client function that changes the shard plan. */
+import type { ShardConnection } from './moveShards.js';
+import type { ShardsEvent } from './nextConfiguration.js';
+import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
+import type { ShardConfiguration } from './shardConfiguration.js';
+import type { ShardVerdict } from './shardOrder.js';
+
+export interface PlanShardsOptions<C> {
+  /** The codec that was passed to `sharded`. */
+  readonly codec?: ShardCodec<C, any> | undefined;
+}
+
+/**
+ * Applies an event to the plan in the planner group, and resolves with the new configuration.
+ * Shards then migrate in the background. Rejects, with the plan unchanged, if the event would
+ * change nothing, names an unknown group, or was sent to a group that is not the planner.
+ */
+export async function planShards<C>(
+  planner: Pick<ShardConnection<C>, 'execute'>,
+  event: ShardsEvent,
+  { codec = jsonShardCodec as ShardCodec<C, unknown> }: PlanShardsOptions<C> = {},
+): Promise<ShardConfiguration> {
+  const result = await planner.execute(codec.order({ order: 'plan', event }));
+  const planned = codec.readAnswer(result) as ShardVerdict | undefined;
+  if (planned?.verdict === 'planned') return planned.configuration;
+  throw new Error(planned?.verdict === 'notPlanned' ? planned.reason : 'this group is not sharded');
+}

@@ -1,0 +1,249 @@
+/**
+ * The coordinator of one transaction. It sends the commands that its statechart calls for, and
+ * feeds the responses back as events. It may start or stop at any point, and other coordinators may
+ * run the same transaction concurrently.
+ */
+import { type Actor, createActor, type SnapshotFrom } from 'xstate';
+import type { Cancel, Clock } from '../../actors/time/clock.js';
+import { getActorOwner, setActorOwner } from '../shardable/actorOwner.js';
+import { type CoordinatorEvent, coordinatorMachine } from './coordinatorMachine.js';
+import type {
+  AbortReason,
+  ParticipantResponse,
+  ResultsByGroup,
+  TransactionCommand,
+  TransactionRecord,
+} from './transactionCommand.js';
+
+/** Sends a protocol command to a group. Calls `onResponse` once, asynchronously. */
+export type SendCommand<C, R> = (
+  group: string,
+  command: TransactionCommand<C, R>,
+  onResponse: (response: ParticipantResponse<R>) => void,
+) => void;
+
+/** The outcome of a transaction, as far as this coordinator has observed it. */
+export interface CoordinatorResult<R> {
+  /** Undefined if the transaction has finished and its outcome is no longer recorded. */
+  readonly isCommitted: boolean | undefined;
+  readonly answers: ResultsByGroup<R>;
+  /** The reason for an abort, if known. */
+  readonly abortReason: AbortReason<R> | undefined;
+}
+
+export interface CoordinatorOptions<C, R> {
+  readonly transaction: TransactionRecord<C>;
+  /** Returns the latest known low watermark of the first participant. */
+  readonly lowWatermark: () => number;
+  readonly send: SendCommand<C, R>;
+  readonly clock: Clock;
+  /** True for a recovery coordinator, which stores the results for the original one to fetch. */
+  readonly isRecovery: boolean;
+  /** An undecided transaction that is still blocked after this time aborts, in ms (2,000). */
+  readonly lockTimeoutMs?: number | undefined;
+  /** Called before each backoff. */
+  readonly onBlocked?: (() => void) | undefined;
+  /** Called when the commit decision becomes known. Not called for an abort. */
+  readonly onCommitted?: () => void;
+  /** Called when the transaction has finished in all participants. */
+  readonly onFinished: (result: CoordinatorResult<R>) => void;
+}
+
+/** Exponential backoff after a busy or missing response, in ms. */
+const backoffMinMs = 1;
+const backoffMaxMs = 64;
+
+/** The effects that the statechart's actions invoke. */
+interface CoordinatorEffects {
+  sendCommands(): void;
+  backOff(): void;
+}
+
+const sendCommands = ({ self }: { readonly self: object }) =>
+  (getActorOwner(self) as CoordinatorEffects).sendCommands();
+const backOff = ({ self }: { readonly self: object }) =>
+  (getActorOwner(self) as CoordinatorEffects).backOff();
+
+/** Shared by all coordinators, because `provide` costs more than running a transaction. */
+const machine = coordinatorMachine.provide({
+  actions: {
+    hold: sendCommands,
+    askToDecide: sendCommands,
+    end: sendCommands,
+    close: sendCommands,
+    rest: backOff,
+  },
+});
+
+export class Coordinator<C, R> {
+  readonly #options: CoordinatorOptions<C, R>;
+  readonly #actor: Actor<typeof coordinatorMachine>;
+  readonly #startMs: number;
+  #results: ResultsByGroup<R> = {};
+  #abortReason: AbortReason<R> | undefined;
+  #isCommitted: boolean | undefined;
+  /** Numbers the rounds of requests, so that responses to earlier rounds can be ignored. */
+  #round = 0;
+  #backoffCount = 0;
+  #cancelBackoff: Cancel | undefined;
+  #isStopped = false;
+
+  constructor(options: CoordinatorOptions<C, R>) {
+    this.#options = options;
+    this.#startMs = options.clock.monotonicMs();
+    const input = { between: middleParticipants(options.transaction) };
+    this.#actor = createActor(machine, { input });
+    const effects: CoordinatorEffects = {
+      sendCommands: () => this.#defer(() => this.#sendCommands()),
+      backOff: () => this.#backOff(),
+    };
+    setActorOwner(this.#actor, effects);
+    this.#actor.start();
+  }
+
+  /** Stops this coordinator. If the transaction is unfinished, another one takes over. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelBackoff?.();
+    this.#actor.stop();
+  }
+
+  /** Defers `run`, so that nothing is sent while an entry is applied or the chart is in a step. */
+  #defer(run: () => void): void {
+    const round = ++this.#round;
+    this.#options.clock.defer(() => {
+      if (!this.#isStopped && round === this.#round) run();
+    });
+  }
+
+  #sendCommands(): void {
+    const { transaction, lowWatermark, send, isRecovery } = this.#options;
+    const round = this.#round;
+    for (const [group, command] of commandsToSend<C, R>(
+      this.#actor.getSnapshot(),
+      transaction,
+      lowWatermark(),
+    )) {
+      const storesResults = command.order === 'close' && isRecovery;
+      send(group, storesResults ? { ...command, answers: this.#results } : command, (response) =>
+        this.#onResponse(round, group, response),
+      );
+    }
+  }
+
+  #onResponse(round: number, group: string, response: ParticipantResponse<R>): void {
+    if (this.#isStopped) return;
+    this.#recordResponse(group, response);
+    const event = eventForResponse(group, response);
+    // A participant's commit or abort is final, so even a late response counts.
+    if (round === this.#round || event.type === 'ended') this.#sendEvent(event);
+  }
+
+  #recordResponse(group: string, response: ParticipantResponse<R>): void {
+    if (response.verdict === 'refused') this.#abortReason ??= response.why;
+    if (response.verdict === 'decided' || response.verdict === 'ended') {
+      if (response.answers !== undefined) {
+        this.#results = { ...this.#results, [group]: response.answers };
+      }
+    }
+    if (response.verdict === 'decided') {
+      this.#abortReason ??= response.why;
+      const isNewlyCommitted = this.#isCommitted === undefined && response.isDone;
+      this.#isCommitted = response.isDone;
+      if (isNewlyCommitted) this.#options.onCommitted?.();
+    }
+    if (response.verdict === 'closed') {
+      this.#results = { ...this.#results, ...response.answers };
+      this.#isCommitted ??= response.isDone;
+    }
+  }
+
+  #backOff(): void {
+    const { clock, lockTimeoutMs = 2_000, onBlocked } = this.#options;
+    onBlocked?.();
+    this.#round++;
+    this.#cancelBackoff?.();
+    const delayMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#backoffCount++);
+    this.#cancelBackoff = clock.schedule(delayMs, () => {
+      const isLate = clock.monotonicMs() - this.#startMs > lockTimeoutMs;
+      if (isLate) this.#sendEvent({ type: 'late' });
+      this.#sendEvent({ type: 'wake' });
+    });
+  }
+
+  #sendEvent(event: CoordinatorEvent): void {
+    if (this.#isStopped) return;
+    this.#actor.send(event);
+    if (this.#actor.getSnapshot().status !== 'done') return;
+    this.stop();
+    this.#options.onFinished({
+      isCommitted: this.#isCommitted,
+      answers: this.#results,
+      abortReason: this.#abortReason,
+    });
+  }
+}
+
+/** Protocol commands, each with its destination group. */
+export type AddressedCommands<C, R> = readonly (readonly [
+  group: string,
+  order: TransactionCommand<C, R>,
+])[];
+
+/** The participants other than the first and the last. */
+export function middleParticipants<C>({ parts }: TransactionRecord<C>): readonly string[] {
+  return parts.slice(1, -1).map(({ group }) => group);
+}
+
+/** The commands that a coordinator sends in this state. `floor` is the latest low watermark. */
+export function commandsToSend<C, R>(
+  { value, context }: Pick<SnapshotFrom<typeof coordinatorMachine>, 'value' | 'context'>,
+  { transaction, life, parts }: TransactionRecord<C>,
+  floor: number,
+): AddressedCommands<C, R> {
+  const from = parts[0]!.group;
+  const identity = { from, transaction, life, floor };
+  const isDone = context.isCommitted === true;
+  switch (value) {
+    case 'holding': {
+      const [group] = context.toPrepare;
+      const { commands } = parts.find((part) => part.group === group)!;
+      return [[group!, { order: 'hold', ...identity, commands }]];
+    }
+    case 'deciding': {
+      const { group, commands } = parts.at(-1)!;
+      const isReady = !context.mustAbort;
+      // An abort needs no commands.
+      return [
+        [group, { order: 'decide', ...identity, commands: isReady ? commands : [], isReady }],
+      ];
+    }
+    case 'ending':
+      return context.toResolve.map((group) => [group, { order: 'end', ...identity, isDone }]);
+    case 'closing':
+      return [[from, { order: 'close', transaction, isDone }]];
+    default:
+      return [];
+  }
+}
+
+/** Maps a participant's response to an event of the coordinator's statechart. */
+export function eventForResponse(
+  group: string,
+  response: ParticipantResponse<unknown>,
+): CoordinatorEvent {
+  switch (response.verdict) {
+    case 'decided':
+      return { type: 'decided', isDone: response.isDone };
+    case 'ended':
+      return { type: 'ended', group };
+    case 'held':
+    case 'refused':
+    case 'busy':
+    case 'closed':
+    case 'over':
+      return { type: response.verdict };
+    default:
+      return { type: 'lost' };
+  }
+}

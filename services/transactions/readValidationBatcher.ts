@@ -1,0 +1,55 @@
+/**
+ * Batches the validation phase of read-only transactions: all validations requested within one
+ * event-loop tick become one query per group.
+ */
+import type { Clock } from '../../actors/time/clock.js';
+import type { ShardReading } from './shardChanges.js';
+
+interface PendingValidation {
+  readonly reading: ShardReading;
+  readonly onValidated: (isUnchanged: boolean | undefined) => void;
+}
+
+/** Validates each of the readings. Reports undefined if the group does not respond. */
+type SendValidations = (
+  group: string,
+  readings: readonly ShardReading[],
+  onValidated: (unchanged: readonly boolean[] | undefined) => void,
+) => void;
+
+export class ReadValidationBatcher {
+  readonly #send: SendValidations;
+  readonly #clock: Pick<Clock, 'defer'>;
+  /** The queued validations, by group. */
+  #waiting = new Map<string, PendingValidation[]>();
+
+  constructor(send: SendValidations, clock: Pick<Clock, 'defer'>) {
+    this.#send = send;
+    this.#clock = clock;
+  }
+
+  /** Reports whether the shards are unchanged, or undefined if the group does not respond. */
+  validate(
+    group: string,
+    reading: ShardReading,
+    onValidated: PendingValidation['onValidated'],
+  ): void {
+    const waiting = this.#waiting.get(group);
+    if (waiting !== undefined) return void waiting.push({ reading, onValidated });
+    this.#waiting.set(group, [{ reading, onValidated }]);
+    if (this.#waiting.size === 1) this.#clock.defer(() => this.#flush());
+  }
+
+  #flush(): void {
+    const waiting = this.#waiting;
+    this.#waiting = new Map();
+    for (const [group, validations] of waiting) {
+      const readings = validations.map(({ reading }) => reading);
+      this.#send(group, readings, (unchanged) => {
+        for (const [index, { onValidated }] of validations.entries()) {
+          onValidated(unchanged === undefined ? undefined : unchanged[index] === true);
+        }
+      });
+    }
+  }
+}

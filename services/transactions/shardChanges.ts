@@ -1,0 +1,47 @@
+/**
+ * Tracks the log index at which each shard last changed, to validate read-only transactions. This
+ * is not replicated state: each server tracks it locally, and after a restore every shard counts as
+ * changed. Log indexes are common to the group, so any server can validate a read from another.
+ */
+import type { Shards } from '../shardable/shardRanges.js';
+
+/** A read set: the shards that were read, and the log index of the state they were read from. */
+export interface ShardReading {
+  readonly index: number;
+  readonly shards: readonly number[];
+}
+
+export class ShardChanges {
+  /** For each shard, the index of the last entry that changed it. */
+  readonly #lastChangeIndexes: Float64Array;
+  /** Changes before this log index are not tracked. */
+  #firstTrackedIndex = Number.POSITIVE_INFINITY;
+  #currentIndex = 0;
+
+  constructor(shardCount: number) {
+    this.#lastChangeIndexes = new Float64Array(shardCount);
+  }
+
+  /** Attributes subsequent changes to the entry at `index`. */
+  beginEntry(index: number): void {
+    this.#currentIndex = index;
+    if (index < this.#firstTrackedIndex) this.#firstTrackedIndex = index;
+  }
+
+  markChanged(shards: readonly number[] | 'all'): void {
+    if (shards === 'all') this.#lastChangeIndexes.fill(this.#currentIndex);
+    else for (const shard of shards) this.#lastChangeIndexes[shard] = this.#currentIndex;
+  }
+
+  markRangeChanged({ first, last }: Shards): void {
+    this.#lastChangeIndexes.fill(this.#currentIndex, first, last + 1);
+  }
+
+  /** Whether the shards are certainly unchanged since the read. */
+  isUnchanged({ index, shards }: ShardReading): boolean {
+    return (
+      index >= this.#firstTrackedIndex &&
+      shards.every((shard) => this.#lastChangeIndexes[shard]! <= index)
+    );
+  }
+}

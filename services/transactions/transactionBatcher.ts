@@ -1,0 +1,177 @@
+/**
+ * Transaction batching, similar to group commit in a log. A batch of transactions over the same
+ * groups costs as many round trips and entries as a single one. So while some are in flight, later
+ * ones queue and then run as one transaction.
+ *
+ * A batch never waits for a lock. If it is rejected or conflicts, it aborts and each member is
+ * retried individually.
+ */
+import type { Cancel } from '../../actors/time/clock.js';
+import { type TransactionOutcome, type TransactOptions, transact } from './transact.js';
+import type { CommandResult, TransactionPart } from './transactionCommand.js';
+
+/** A transaction that may be batched: its commands have no preconditions and small results. */
+export interface BatchableOptions<C, R>
+  extends Omit<TransactOptions<C, R>, 'waitsForLocks' | 'onSettledOrBlocked'> {
+  /** The participants, according to the current routing information. */
+  readonly groups: readonly string[];
+  /** The size of the commands, in bytes. */
+  readonly size: number;
+  /** Coalesces a batch's commands. Only for transactions whose results are not needed. */
+  readonly merge?: ((commands: readonly C[]) => readonly C[]) | undefined;
+}
+
+/** A queue is in batch mode while its average batch has at least this many transactions. */
+const batchModeLengthMin = 4;
+
+/** Limits on a batch, which servers apply without yielding. */
+const batchLengthMax = 1_000;
+const batchBytesMax = 256 * 1024;
+
+interface QueuedTransaction<C, R> {
+  readonly options: BatchableOptions<C, R>;
+  readonly deadlineMs: number;
+  readonly done: (outcome: TransactionOutcome<R>) => void;
+}
+
+type Batch<C, R> = readonly QueuedTransaction<C, R>[];
+
+/** The transactions that have the same participants. */
+interface BatchQueue<C, R> {
+  inFlight: readonly Batch<C, R>[];
+  readonly waiting: QueuedTransaction<C, R>[];
+  /** Moving average of the batch length. */
+  averageLength: number;
+  /** Duration of the last batch, in ms. */
+  lastDurationMs: number;
+  /** Set while the queue waits to start together with other queues. */
+  cancelWait: Cancel | undefined;
+}
+
+export class TransactionBatcher<C, R> {
+  readonly #unbatchedMax: number;
+  /** Keyed by the participants and by whether the callers need results. */
+  readonly #queues = new Map<string, BatchQueue<C, R>>();
+
+  /**
+   * Under light load, up to `unbatchedMax` transactions per queue are in flight individually, which
+   * gives the lowest latency. In batch mode one batch is in flight, and the next takes all waiting
+   * transactions. Queues in batch mode start together, so that their entries share log writes in
+   * common groups. A queue waits for the others no longer than its own last batch took.
+   */
+  constructor(unbatchedMax = 4) {
+    this.#unbatchedMax = unbatchedMax;
+  }
+
+  /** Runs a transaction like {@link transact}, possibly as part of a batch. */
+  transact(options: BatchableOptions<C, R>, done: (outcome: TransactionOutcome<R>) => void): void {
+    const queueKey = [options.returnsAtCommit === true, ...options.groups.toSorted()].join();
+    const queue: BatchQueue<C, R> = this.#queues.get(queueKey) ?? newQueue();
+    this.#queues.set(queueKey, queue);
+    queue.waiting.push({
+      options,
+      deadlineMs: options.clock.monotonicMs() + options.timeoutMs,
+      done,
+    });
+    this.#dispatch(queue);
+  }
+
+  #dispatch(queue: BatchQueue<C, R>): void {
+    const inFlightMax = queue.averageLength < batchModeLengthMin ? this.#unbatchedMax : 1;
+    if (queue.inFlight.length >= inFlightMax || queue.waiting.length === 0) return;
+    const queues = [...this.#queues.values()];
+    if (queue.averageLength >= batchModeLengthMin && queues.some(hasBatchInFlight)) {
+      const { clock } = queue.waiting[0]!.options;
+      queue.cancelWait ??= clock.schedule(queue.lastDurationMs, () => this.#startBatch(queue));
+      return;
+    }
+    this.#startBatch(queue);
+    for (const other of queues) if (other.cancelWait !== undefined) this.#startBatch(other);
+  }
+
+  #startBatch(queue: BatchQueue<C, R>): void {
+    queue.cancelWait?.();
+    queue.cancelWait = undefined;
+    const { waiting } = queue;
+    const batch = waiting.splice(0, countFitting(waiting));
+    const { clock } = batch[0]!.options;
+    const startMs = clock.monotonicMs();
+    queue.averageLength += (batch.length - queue.averageLength) / 4;
+    queue.inFlight = [...queue.inFlight, batch];
+    const onSettledOrBlocked = () => {
+      if (!queue.inFlight.includes(batch)) return;
+      queue.inFlight = queue.inFlight.filter((other) => other !== batch);
+      queue.lastDurationMs = clock.monotonicMs() - startMs;
+      this.#dispatch(queue);
+    };
+    if (batch.length === 1) transactAlone(batch[0]!, onSettledOrBlocked);
+    else transactBatch(batch, onSettledOrBlocked);
+  }
+}
+
+function newQueue<C, R>(): BatchQueue<C, R> {
+  return { inFlight: [], waiting: [], averageLength: 1, lastDurationMs: 0, cancelWait: undefined };
+}
+
+/** Whether a queue has a batch of at least {@link batchModeLengthMin} transactions in flight. */
+const hasBatchInFlight = ({
+  inFlight,
+}: {
+  readonly inFlight: readonly { readonly length: number }[];
+}) => inFlight.some(({ length }) => length >= batchModeLengthMin);
+
+/** Returns how many of the waiting transactions fit into one batch. */
+function countFitting<C, R>(waiting: Batch<C, R>): number {
+  let bytes = 0;
+  const end = waiting.findIndex(({ options }, index) => {
+    bytes += options.size;
+    return index > 0 && (index === batchLengthMax || bytes > batchBytesMax);
+  });
+  return end < 0 ? waiting.length : end;
+}
+
+function transactAlone<C, R>(
+  { options, deadlineMs, done }: QueuedTransaction<C, R>,
+  onSettledOrBlocked?: () => void,
+): void {
+  const timeoutMs = Math.max(0, deadlineMs - options.clock.monotonicMs());
+  transact({ ...options, timeoutMs, onSettledOrBlocked }, done);
+}
+
+function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void): void {
+  /** The commands of the whole batch, by group. `parts` records each member's range in them. */
+  const commands = new Map<string, C[]>();
+  const parts = batch.map(({ options }) =>
+    options.parts().map(({ group, commands: ownCommands }) => {
+      const groupCommands = commands.get(group) ?? [];
+      commands.set(group, groupCommands);
+      const first = groupCommands.length;
+      groupCommands.push(...ownCommands);
+      return { group, first, end: groupCommands.length };
+    }),
+  );
+  const { options } = batch[0]!;
+  const { merge = (unmerged) => unmerged } = options;
+  const batchParts = [...commands].map(
+    ([group, groupCommands]): TransactionPart<C> => ({ group, commands: merge(groupCommands) }),
+  );
+  transact<C, R>(
+    { ...options, parts: () => batchParts, waitsForLocks: false, onSettledOrBlocked },
+    (outcome) => {
+      for (const [index, member] of batch.entries()) {
+        const isLate = options.clock.monotonicMs() >= member.deadlineMs;
+        if (outcome.type === 'unknown' || (outcome.type === 'notDone' && isLate)) {
+          member.done(outcome);
+        } else if (outcome.type !== 'done') transactAlone(member);
+        else {
+          const results: Record<string, readonly CommandResult<R>[]> = {};
+          for (const { group, first, end } of parts[index]!) {
+            const groupResults = outcome.answers[group];
+            if (groupResults !== undefined) results[group] = groupResults.slice(first, end);
+          }
+          member.done({ type: 'done', answers: results });
+        }
+      }
+    },
+  );
+}

@@ -1,0 +1,108 @@
+/**
+ * The commands and responses of two-phase commit; `transact.ts` describes the protocol. Commands
+ * are stored in the participants' logs and records in their snapshots, so field names and values
+ * are part of the stored format.
+ */
+import type { ShardObjection } from '../shardable/shardable.js';
+
+/** One participant's share of a transaction. */
+export interface TransactionPart<C> {
+  readonly group: string;
+  readonly commands: readonly C[];
+}
+
+/** The transaction record, which the first participant keeps until the transaction finishes. */
+export interface TransactionRecord<C> {
+  /** The transaction id: the index of its `begin` entry in the first participant's log. */
+  readonly transaction: number;
+  /** The first participant's incarnation: how often it has left and been emptied. Default: 0. */
+  readonly life?: number | undefined;
+  /** When the transaction began, in log time (ms since 1970). */
+  readonly at?: number | undefined;
+  /** At least two parts, in ascending order of group name. */
+  readonly parts: readonly TransactionPart<C>[];
+}
+
+/** Identifies a transaction to the middle and last participants. */
+interface TransactionIdentity {
+  /** The first participant. */
+  readonly from: string;
+  readonly transaction: number;
+  readonly life?: number | undefined;
+  /** Low watermark: all of the first participant's transactions with lower ids have finished. */
+  readonly floor: number;
+}
+
+/**
+ * A protocol command. `begin` and `hold` prepare the first and a middle participant, and `decide`
+ * requests the commit decision from the last. `isDone` is true to commit and false to abort.
+ */
+export type TransactionCommand<C, R> =
+  /** One-phase commit for a transaction with a single participant. Takes no locks. */
+  | { readonly order: 'run'; readonly commands: readonly C[] }
+  | { readonly order: 'begin'; readonly parts: readonly TransactionPart<C>[] }
+  | (TransactionIdentity & { readonly order: 'hold'; readonly commands: readonly C[] })
+  | (TransactionIdentity & {
+      readonly order: 'decide';
+      readonly commands: readonly C[];
+      /** Whether all other participants are prepared. If false, the decision is to abort. */
+      readonly isReady: boolean;
+    })
+  /** Commits or aborts at a middle participant. */
+  | (TransactionIdentity & { readonly order: 'end'; readonly isDone: boolean })
+  /** Commits or aborts at the first participant, after all others, and deletes the record. */
+  | {
+      readonly order: 'close';
+      readonly transaction: number;
+      readonly isDone: boolean;
+      /**
+       * The other participants' results. Set by a recovery coordinator, so that the original
+       * coordinator can still fetch them.
+       */
+      readonly answers?: ResultsByGroup<R> | undefined;
+    };
+
+/** A participant's response, or a delivery failure. `notDone`: the command had no effect. */
+export type ParticipantResponse<R> =
+  | ParticipantResult<R>
+  | { readonly verdict: 'notDone' | 'unknown'; readonly reason: string };
+
+/** The result of one command, or the message of the error that it threw. */
+export type CommandResult<R> = { readonly result: R } | { readonly error: string };
+
+/** The results of a transaction's commands, by group. */
+export type ResultsByGroup<R> = Readonly<Record<string, readonly CommandResult<R>[]>>;
+
+/** The reason for a no vote: a redirect for a shard that has moved, or a failed precondition. */
+export type AbortReason<R> = { readonly objection: ShardObjection } | { readonly refusal: R };
+
+/** The deterministic result of applying a protocol command. `begun` and `held` are yes votes. */
+export type ParticipantResult<R> =
+  | {
+      readonly verdict: 'begun';
+      readonly transaction: number;
+      readonly life?: number | undefined;
+      readonly floor: number;
+    }
+  | { readonly verdict: 'held' }
+  /** No effect: the shards are locked by another transaction, or migrating. */
+  | { readonly verdict: 'busy'; readonly objection: ShardObjection }
+  | { readonly verdict: 'refused'; readonly why: AbortReason<R> }
+  /** The commit decision. The first one is final, and repeated requests return it again. */
+  | {
+      readonly verdict: 'decided';
+      readonly isDone: boolean;
+      readonly answers?: readonly CommandResult<R>[] | undefined;
+      readonly why?: AbortReason<R> | undefined;
+    }
+  | { readonly verdict: 'ended'; readonly answers?: readonly CommandResult<R>[] | undefined }
+  /** The outcome and all participants' results, if the first participant still has them. */
+  | {
+      readonly verdict: 'closed';
+      readonly isDone?: boolean | undefined;
+      readonly answers?: ResultsByGroup<R> | undefined;
+    }
+  /** The transaction is below the low watermark, so the command is stale. */
+  | { readonly verdict: 'over' }
+  /** The command is invalid. */
+  | { readonly verdict: 'malformed'; readonly reason: string };

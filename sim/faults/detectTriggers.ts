@@ -1,0 +1,74 @@
+/** Detects the fault triggers in a server's steps. */
+import type { ServerStep } from '../../actors/serverActor.js';
+import type { Persist } from '../../machines/effects.js';
+import type { ServerId } from '../../machines/entry.js';
+import type { Message } from '../../machines/messages.js';
+import { roleOf, type ServerSnapshot } from '../../machines/server.js';
+import { leaderOf, type SimulatedServer } from '../simulatedServer.js';
+import type { Deed } from './trigger.js';
+
+export { type Deed, isTrigger, triggerDescriptions } from './trigger.js';
+
+/**
+ * Returns the triggers that a step fires. The network reports votes, the disk reports segment
+ * changes, and {@link durabilityTriggersOf} covers the rest.
+ */
+export function triggersOf({ before, after, event, effects }: ServerStep): readonly Deed[] {
+  if (before === undefined) return ['starter'];
+  const triggers: Deed[] = [];
+  const [wasLeader, isLeader] = [roleOf(before) === 'leader', roleOf(after) === 'leader'];
+  if (isLeader && !wasLeader) triggers.push('elected');
+  if (wasLeader && !isLeader) triggers.push('deposed');
+  if (isLeader && after.context.commitIndex > before.context.commitIndex) {
+    triggers.push('committer');
+    if (commitsCommand(before, after)) triggers.push('answerer');
+  }
+  for (const effect of effects) {
+    if (effect.type === 'persist') triggers.push(...writeTriggersOf(effect, before));
+    if (effect.type === 'storeChunk' && (effect.offset === 0 || effect.isLast))
+      triggers.push('receiver');
+  }
+  if (event?.type === 'snapshotTaken' || event?.type === 'snapshotStored')
+    triggers.push('snapshotter');
+  return triggers;
+}
+
+/** Returns `quorum` if this step made an entry durable on a quorum; `brink` if one short. */
+export function durabilityTriggersOf(
+  { actor }: SimulatedServer,
+  { event }: ServerStep,
+  servers: readonly SimulatedServer[],
+): readonly Deed[] {
+  if (event?.type !== 'persisted' || event.lastIndex === 0) return [];
+  const { lastIndex } = event;
+  const leader = leaderOf(servers)?.actor?.snapshot?.context;
+  const term = actor?.snapshot?.context.log.termAt(lastIndex);
+  if (leader === undefined || lastIndex <= leader.commitIndex) return [];
+  if (term === undefined || leader.log.termAt(lastIndex) !== term) return [];
+  const holders = servers.filter(
+    (server) =>
+      server.durableIndex >= lastIndex &&
+      server.actor?.snapshot?.context.log.termAt(lastIndex) === term,
+  );
+  const shortfallOf = (voterSet: readonly ServerId[]) =>
+    Math.floor(voterSet.length / 2) + 1 - holders.filter(({ id }) => voterSet.includes(id)).length;
+  const missing = Math.max(...leader.configuration.voters.map(shortfallOf));
+  if (missing === 0) return ['quorum'];
+  return missing === 1 ? ['brink'] : [];
+}
+
+export function isVote(message: Message): boolean {
+  return message.type === 'RequestVoteResponse' && message.voteGranted;
+}
+
+function writeTriggersOf({ entries }: Persist, { context }: ServerSnapshot): Deed[] {
+  const first = entries[0];
+  if (first === undefined) return [];
+  return first.index <= context.log.lastIndex ? ['writer', 'truncator'] : ['writer'];
+}
+
+function commitsCommand(before: ServerSnapshot, after: ServerSnapshot): boolean {
+  const { log, commitIndex } = after.context;
+  const from = Math.max(before.context.commitIndex + 1, log.firstIndex);
+  return log.slice(from, commitIndex - from + 1).some(({ kind }) => kind === 'command');
+}

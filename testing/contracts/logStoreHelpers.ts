@@ -1,0 +1,131 @@
+/** Helpers of the log store contract: builders for entries and writes, and promise wrappers. */
+import type { Identity, LogStore, Recovered, Write } from '../../actors/store/logStore.js';
+import { type Entry, type EntryKind, proposal } from '../../machines/entry.js';
+import { type LogBase, logStart } from '../../machines/log.js';
+import { check, encodeUtf8, resultOf } from './contractHelpers.js';
+
+/** The identity of the stores under test. */
+export const identity: Identity = { clusterId: 'cluster', serverId: 's1', storeId: 'store-1' };
+
+/** The state of a store that was bootstrapped without entries, except for its identity. */
+export const emptyState: Omit<Recovered, 'identity'> = {
+  currentTerm: 0,
+  votedFor: undefined,
+  snapshot: undefined,
+  base: logStart,
+  entries: [],
+  knownStores: {},
+};
+
+/** An entry without a session. */
+export function textEntry(
+  index: number,
+  term: number,
+  text: string,
+  kind: EntryKind = 'command',
+): Entry {
+  return { ...proposal(kind, encodeUtf8(text)), index, term, stampMs: 0 };
+}
+
+/** A write of entries. */
+export function entriesWrite(number: number, newEntries: readonly Entry[]): Write {
+  return { number, currentTerm: 0, votedFor: undefined, isVote: false, entries: newEntries };
+}
+
+/** A write of term and vote. */
+export function voteWrite(
+  number: number,
+  currentTerm: number,
+  votedFor: string | undefined,
+): Write {
+  return { number, currentTerm, votedFor, isVote: true, entries: [] };
+}
+
+/** Opens a store and returns its recovered state. */
+export function openStore(store: LogStore): Promise<Recovered> {
+  return resultOf((done) => store.open(done));
+}
+
+/** Bootstraps a store. Resolves with the error, or with undefined on success. */
+export function bootstrapError(
+  store: LogStore,
+  storeIdentity: Identity,
+  term = 0,
+  initialEntries: readonly Entry[] = [],
+): Promise<Error | undefined> {
+  return new Promise((resolve) => {
+    store.found(storeIdentity, term, initialEntries, resolve);
+  });
+}
+
+/** Bootstraps a store. Rejects on error. */
+export async function bootstrapStore(
+  store: LogStore,
+  storeIdentity: Identity,
+  term: number,
+  initialEntries: readonly Entry[],
+): Promise<void> {
+  const error = await bootstrapError(store, storeIdentity, term, initialEntries);
+  if (error !== undefined) throw error;
+}
+
+/** Opens a store and bootstraps it with term 0 and no entries. */
+export async function openAndBootstrap(store: LogStore): Promise<void> {
+  await openStore(store);
+  await bootstrapStore(store, identity, 0, []);
+}
+
+/** Appends `writes` and waits until the last is durable. */
+export function appendDurably(
+  store: LogStore,
+  writes: readonly Write[],
+  acknowledged: number[] = [],
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    store.listen({
+      persisted(number) {
+        acknowledged.push(number);
+        if (number === writes.at(-1)!.number) resolve();
+      },
+      failed: reject,
+      room: () => {},
+    });
+    for (const write of writes) store.append(write);
+  });
+}
+
+export function closeStore(store: LogStore): Promise<void> {
+  return new Promise((resolve) => {
+    store.close(resolve);
+  });
+}
+
+/** Checks that a store recovered the expected state. */
+export function checkRecovered(actual: Recovered, expected: Recovered): void {
+  const [actualText, expectedText] = [comparableText(actual), comparableText(expected)];
+  check(actualText === expectedText, `found ${actualText} instead of ${expectedText}`);
+}
+
+function comparableText(recovered: Recovered): string {
+  const { identity, currentTerm, votedFor, snapshot, base, entries, knownStores } = recovered;
+  const position = (logBase: LogBase | undefined) =>
+    logBase && [logBase.index, logBase.term, logBase.stampMs];
+  return JSON.stringify({
+    snapshot: position(snapshot),
+    base: position(base),
+    identity: identity && [identity.clusterId, identity.serverId, identity.storeId],
+    currentTerm,
+    votedFor,
+    knownStores,
+    entries: entries.map((e) => [
+      e.index,
+      e.term,
+      e.kind,
+      e.stampMs,
+      e.sessionId,
+      e.sequence,
+      e.firstUnacknowledged,
+      [...e.bytes],
+    ]),
+  });
+}
