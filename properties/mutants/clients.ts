@@ -21,9 +21,8 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/applier.ts',
-        find: 'entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyOnce(entry);',
-        replace: `entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyOnce({
-          ...entry, stampMs: Math.floor(this.#options.monotonicMs()) });`,
+        find: "entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated(entry);",
+        replace: "entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated({\n          ...entry, stampMs: Math.floor(this.#options.monotonicMs()) });",
       },
     ],
   },
@@ -103,11 +102,8 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/requests.ts',
-        find: 'const kept = { ...left, inFlight };',
-        replace: `let { nextSequence } = left;
-          for (const request of due)
-            if (request.sequence > 0) request.sequence = nextSequence++;
-          const kept = { ...left, inFlight, nextSequence };`,
+        find: "const updated = { ...remaining, inFlight };",
+        replace: "let { nextSequence } = remaining;\n          for (const request of retries)\n            if (request.sequence > 0) request.sequence = nextSequence++;\n          const updated = { ...remaining, inFlight, nextSequence };",
       },
     ],
     unitTest: 'machines/rules/requests.test.ts',
@@ -133,7 +129,7 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/sessions.ts',
-        find: 'const isFrozen = found.generation !== this.#generation;',
+        find: "const isFrozen = existing.generation !== this.#generation;",
         replace: 'const isFrozen = false;',
       },
     ],
@@ -146,8 +142,8 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/serverActor.ts',
-        find: 'if (!isMore) return;',
-        replace: 'if (isMore !== undefined) return;',
+        find: "if (!hasMore) return;",
+        replace: "if (hasMore !== undefined) return;",
       },
     ],
     unitTest: 'actors/serverActor.test.ts',
@@ -159,8 +155,8 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/applier.ts',
-        find: 'this.#last = entry;',
-        replace: 'if (index < end || end === commitIndex) this.#last = entry;',
+        find: "this.#lastApplied = entry;",
+        replace: "if (index < end || end === commitIndex) this.#lastApplied = entry;",
       },
     ],
   },
@@ -171,10 +167,8 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/serverActor.ts',
-        find: `const isMore = this.#applier.apply(log, commitIndex);
-          this.#reads.answer(this.#applier.lastApplied);`,
-        replace: `const isMore = this.#applier.apply(log, commitIndex);
-          this.#reads.answer(commitIndex);`,
+        find: "const hasMore = this.#applier.apply(log, commitIndex);\n          this.#reads.serveReady(this.#applier.lastApplied);",
+        replace: "const hasMore = this.#applier.apply(log, commitIndex);\n          this.#reads.serveReady(commitIndex);",
       },
     ],
   },

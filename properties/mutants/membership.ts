@@ -110,7 +110,7 @@ export const membershipMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/membership.ts',
-        find: 'wanted.find((id) => c.retired.includes(id))',
+        find: "wanted.find((id) => config.retired.includes(id))",
         replace: 'undefined',
       },
     ],
@@ -131,7 +131,7 @@ export const membershipMutants: readonly Mutant[] = [
       },
       {
         file: 'actors/membership/members.ts',
-        find: 'known.commitIndex < known.leadership.noOpIndex',
+        find: "current.commitIndex < current.leadership.noOpIndex",
         replace: 'false',
       },
     ],
@@ -156,7 +156,7 @@ export const membershipMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/following.ts',
-        find: "fresh.some((e) => e.kind === 'configuration')",
+        find: "newEntries.some((entry) => entry.kind === 'configuration')",
         replace: 'false',
       },
     ],
@@ -230,8 +230,8 @@ export const membershipMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/membership.ts',
-        find: "return changeState(c) === 'settled' && c.index <= commitIndex;",
-        replace: "return changeState(c) === 'settled';",
+        find: "return changeState(config) === 'settled' && config.index <= commitIndex;",
+        replace: "return changeState(config) === 'settled';",
       },
     ],
   },

@@ -71,8 +71,8 @@ export const readMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/leading.ts',
-        find: 'return afterAnswer(context, withoutTime(event), progress.round, next);',
-        replace: 'return afterAnswer(context, event, event.round, next);',
+        find: "return handleResponse(context, withoutSendTime(event), progress.round, next);",
+        replace: "return handleResponse(context, event, event.round, next);",
       },
     ],
     unitTest: 'machines/reads.test.ts',
@@ -84,9 +84,8 @@ export const readMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/snapshots.ts',
-        find: 'return afterAnswer(context, answer, progress.round, next, effects);',
-        replace: `return afterAnswer(
-          context, answer, context.leadership.round, next, effects);`,
+        find: "return handleResponse(context, timing, progress.round, next, effects);",
+        replace: "return handleResponse(\n          context, timing, context.leadership.round, next, effects);",
       },
     ],
   },
@@ -122,8 +121,8 @@ export const readMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/snapshots.ts',
-        find: 'const answer = withoutTime(event);',
-        replace: 'const answer = { from: event.from, atMs: event.atMs, sentMs: event.atMs };',
+        find: "const timing = withoutSendTime(event);",
+        replace: "const timing = { from: event.from, atMs: event.atMs, sentMs: event.atMs };",
       },
     ],
     unitTest: 'machines/leases.test.ts',
@@ -173,8 +172,8 @@ export const readMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/leading.ts',
-        find: 'changedLeadership(leadership, { isNoticeDue: true })',
-        replace: 'changedLeadership(leadership, { isNoticeDue: true, hasToldTimeoutNow: false })',
+        find: "patchLeadership(leadership, { isNoticeDue: true })",
+        replace: "patchLeadership(leadership, { isNoticeDue: true, hasToldTimeoutNow: false })",
       },
     ],
   },

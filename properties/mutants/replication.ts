@@ -98,8 +98,8 @@ export const replicationMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/durability/durabilityGate.ts',
-        find: 'return done[done.length - 1]?.lastIndex',
-        replace: 'return done[0]?.lastIndex',
+        find: "return completed[completed.length - 1]?.lastIndex",
+        replace: "return completed[0]?.lastIndex",
       },
     ],
   },

@@ -58,13 +58,13 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/snapshots/snapshotTaker.ts',
-        find: 'if (piece.done === true) {',
-        replace: 'if (piece.done === true) { taken({ base, configuration }, bytes);',
+        find: "if (frame.done === true) {",
+        replace: "if (frame.done === true) { taken({ base, configuration }, bytes);",
       },
       {
         file: 'actors/store/wal/walCompaction.ts',
-        find: 'const covered = Math.min(this.#index, this.#snapshots.newest?.index ?? 0);',
-        replace: 'const covered = this.#index;',
+        find: "const coveredIndex = Math.min(this.#compactIndex, this.#snapshots.newest?.index ?? 0);",
+        replace: "const coveredIndex = this.#compactIndex;",
       },
     ],
     unitTest: 'actors/store/wal/walCompaction.test.ts',
@@ -76,8 +76,8 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/applier.ts',
-        find: 'this.#last = base;',
-        replace: 'this.#last = { ...base, index: Math.max(0, base.index - 1) };',
+        find: "this.#lastApplied = base;",
+        replace: "this.#lastApplied = { ...base, index: Math.max(0, base.index - 1) };",
       },
     ],
   },
@@ -88,8 +88,8 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/applier.ts',
-        find: 'this.#entriesSince = Math.max(0, this.#entriesSince - entries);',
-        replace: 'this.#entriesSince = 0;',
+        find: "this.#entriesSinceSnapshot = Math.max(0, this.#entriesSinceSnapshot - entries);",
+        replace: "this.#entriesSinceSnapshot = 0;",
       },
     ],
     unitTest: 'actors/snapshots/snapshots.test.ts',
@@ -141,7 +141,7 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/snapshots/snapshotTransfer.ts',
-        find: 'if (isLast) receiving.decoder.finish();',
+        find: "if (isLast) transfer.decoder.finish();",
         replace: '',
       },
     ],
@@ -154,11 +154,8 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/snapshots/snapshotTransfer.ts',
-        find: 'if (isLast) this.#complete(receiving);',
-        replace: `if (isLast) {
-          this.#options.snapshotStored(receiving.snapshot);
-          this.#complete(receiving);
-        }`,
+        find: "if (isLast) this.#commit(transfer);",
+        replace: "if (isLast) {\n          this.#options.snapshotStored(transfer.snapshot);\n          this.#commit(transfer);\n        }",
       },
     ],
     unitTest: 'actors/snapshots/snapshotTransferReceiver.test.ts',

@@ -11,7 +11,7 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walRecovery.ts',
-        find: 'end <= bytes.length && crc32(bytes, payload, end) === header.payloadCrc',
+        find: "end <= bytes.length && crc32(bytes, payloadStart, end) === header.payloadCrc",
         replace: 'end <= bytes.length',
       },
     ],
@@ -53,8 +53,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walRecovery.ts',
-        find: 'tear: this.#tear,',
-        replace: 'tear: undefined,',
+        find: "tornRange: this.#tornRange,",
+        replace: "tornRange: undefined,",
       },
     ],
     unitTest: 'actors/store/wal/walCrash.test.ts',
@@ -94,8 +94,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walRecords.ts',
-        find: 'writeVote(writer, of.currentTerm, of.votedFor);',
-        replace: 'writeVote(writer, of.currentTerm, undefined);',
+        find: "writeVote(writer, checkpoint.currentTerm, checkpoint.votedFor);",
+        replace: "writeVote(writer, checkpoint.currentTerm, undefined);",
       },
     ],
     unitTest: 'actors/store/wal/walReplay.test.ts',
@@ -125,7 +125,7 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walSegments.ts',
-        find: 'return this.#isBegun && oldest !== undefined',
+        find: "return this.#hasDurableBatch && oldest !== undefined",
         replace: 'return oldest !== undefined',
       },
     ],
@@ -138,8 +138,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/durability/diskWrites.ts',
-        find: 'if (isKept && first > commitIndex) return;',
-        replace: 'if (isKept || first > 0) return;',
+        find: "if (isBaseSafe && first > commitIndex) return;",
+        replace: "if (isBaseSafe || first > 0) return;",
       },
     ],
     unitTest: 'actors/durability/diskWrites.test.ts',
@@ -151,7 +151,7 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/transport/handshake.ts',
-        find: 'if (hello.clusterId === clusterId) return this.#objectionToFounding(hello);',
+        find: "if (hello.clusterId === clusterId) return this.#validateBootstrap(hello);",
         replace: 'if (hello.clusterId === clusterId) return undefined;',
       },
     ],
@@ -178,8 +178,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walReplay.ts',
-        find: 'const tally = { records: this.#records, indexMax: this.#indexMax };',
-        replace: 'const tally = { records: this.#records, indexMax: 0 };',
+        find: "const stats = { recordCount: this.#recordCount, indexMax: this.#indexMax };",
+        replace: "const stats = { recordCount: this.#recordCount, indexMax: 0 };",
       },
     ],
     unitTest: 'actors/store/wal/walReplay.test.ts',
@@ -191,8 +191,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walStore.ts',
-        find: 'full: used.slice(0, -1),',
-        replace: 'full: used,',
+        find: "fullSegments: usedSegments.slice(0, -1),",
+        replace: "fullSegments: usedSegments,",
       },
     ],
   },
@@ -203,8 +203,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walSegments.ts',
-        find: 'this.#isCreating || this.#lacksRoom || !this.#isBegun) return;',
-        replace: 'this.#isCreating || this.#lacksRoom) return;',
+        find: "this.#isCreatingSpare || this.#isOutOfSpace || !this.#hasDurableBatch) return;",
+        replace: "this.#isCreatingSpare || this.#isOutOfSpace) return;",
       },
     ],
   },
@@ -215,8 +215,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walBatches.ts',
-        find: 'if (isEmpty(batch)) Object.assign(batch.before, this.state);',
-        replace: 'Object.assign(batch.before, this.state);',
+        find: "if (isEmpty(batch)) Object.assign(batch.stateBefore, this.state);",
+        replace: "Object.assign(batch.stateBefore, this.state);",
       },
     ],
     unitTest: 'actors/store/wal/walRecovery.test.ts',

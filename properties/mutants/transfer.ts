@@ -67,8 +67,8 @@ export const transferMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/transfer.ts',
-        find: "const isUnfit = context.disk !== 'ok' ||",
-        replace: 'const isUnfit =',
+        find: "const cannotLead = context.disk !== 'ok' ||",
+        replace: "const cannotLead =",
       },
     ],
     unitTest: 'machines/diskConditions.test.ts',

@@ -21,8 +21,8 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/election.ts',
-        find: 'toOthers(context, request, write.number)',
-        replace: 'toOthers(context, request, 0)',
+        find: "broadcast(context, request, write.number)",
+        replace: "broadcast(context, request, 0)",
       },
       {
         file: 'machines/rules/election.ts',
@@ -40,12 +40,7 @@ export const voteMutants: readonly Mutant[] = [
       {
         file: 'actors/store/wal/walStore.ts',
         find: 'batches.addVote(write.currentTerm, write.votedFor);',
-        replace: `{
-          batches.addVote(write.currentTerm, undefined);
-          batches.complete(write.number);
-          this.#pump();
-          batches.addVote(write.currentTerm, write.votedFor);
-        }`,
+        replace: "{\n          batches.addVote(write.currentTerm, undefined);\n          batches.endWrite(write.number);\n          this.#writeNextBatch();\n          batches.addVote(write.currentTerm, write.votedFor);\n        }",
       },
     ],
   },
@@ -137,9 +132,8 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/election.ts',
-        find: 'if (!shouldYield(context)) return { patch: {}, effects: [answered] };',
-        replace: `const patch = { leaderContactMs: event.atMs };
-          if (!shouldYield(context)) return { patch, effects: [answered] };`,
+        find: "if (!shouldYield(context)) return { patch: {}, effects: [response] };",
+        replace: "const patch = { leaderContactMs: event.atMs };\n          if (!shouldYield(context)) return { patch, effects: [response] };",
       },
     ],
   },
@@ -151,8 +145,8 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/following.ts',
-        find: 'effects: [refusal(context, event), leaderTimer(context)],',
-        replace: 'effects: [refusal(context, event)],',
+        find: "effects: [rejectionResponse(context, event), followerTimer(context)],",
+        replace: "effects: [rejectionResponse(context, event)],",
       },
     ],
   },
@@ -164,7 +158,7 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/election.ts',
-        find: 'return event.atMs - context.leaderContactMs < leaderTimer(context).minMs;',
+        find: "return event.atMs - context.leaderContactMs < followerTimer(context).minMs;",
         replace: 'return false;',
       },
     ],
@@ -185,8 +179,8 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/timeouts.ts',
-        find: 'return electionTimer(context, electionMs(context) * doubled, doubled);',
-        replace: 'return electionTimer(context, 0 * doubled);',
+        find: "return electionTimer(context, estimatedElectionMs(context) * backoffFactor, backoffFactor);",
+        replace: "return electionTimer(context, 0 * backoffFactor);",
       },
       {
         file: 'machines/rules/timeouts.ts',
