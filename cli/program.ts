@@ -59,7 +59,7 @@ export function program(version: string, actions: Actions): Command {
     )
     .version(version, '--version', 'print the version')
     .helpCommand('help [command]', 'show the help of a command')
-    .helpOption('show this help', 'print this')
+    .helpOption('-h, --help', 'show this help')
     .addHelpText('after', `\n${exitCodesHelp}`)
     .exitOverride()
     // Subcommands inherit these settings, so they must be set first.

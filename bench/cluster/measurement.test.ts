@@ -23,7 +23,7 @@ function measurementOf(
 describe('a target', () => {
   it('is met if both ratios reach it', () => {
     const ratio = compareWithTarget(target, measurementOf(2000, 3000), measurementOf(1000, 1000));
-    expect(ratio).toMatchObject({ bySpeed: 2, byProcessor: 3, missed: undefined });
+    expect(ratio).toMatchObject({ throughputRatio: 2, cpuEfficiencyRatio: 3, missed: undefined });
   });
 
   it('is missed if either ratio falls short, and the message gives both', () => {

@@ -20,7 +20,7 @@ export interface RoundGaps {
   readonly reported: readonly Gap[];
 }
 
-/** Only these faults have gap limits. The others remove the majority, so long gaps are expected. */
+/** Only these faults have gap limits. The others remove the majority, which causes long gaps. */
 const leaderFaults: ReadonlySet<ProcessFault> = new Set(['kill leader', 'stop leader']);
 const boundedFaults: ReadonlySet<ProcessFault> = new Set([...leaderFaults, 'stop follower']);
 

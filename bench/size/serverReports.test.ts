@@ -44,13 +44,13 @@ describe('the event-loop delay', () => {
     expect(loopDelaysWithin(reports, 61, 70)).toEqual({
       p99: Number.NaN,
       longest: 0,
-      longestOwn: 0,
+      longestOnCpu: 0,
     });
   });
 
   it('on CPU excludes time in which the process did not run', () => {
     const reports = [report(0, {}, [sample(10, 200, 30), sample(20, 40, 90)])];
-    expect(loopDelaysWithin(reports, 0, 30)).toMatchObject({ longest: 200, longestOwn: 40 });
+    expect(loopDelaysWithin(reports, 0, 30)).toMatchObject({ longest: 200, longestOnCpu: 40 });
   });
 
   it('has a 99th percentile', () => {
