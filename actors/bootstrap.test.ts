@@ -88,7 +88,7 @@ describe('bootstrap', () => {
     const { storeId } = openStore(store).identity!;
     const errors: (Error | undefined)[] = [];
     bootstrapStore(store, spec, systemRandom(), (error) => errors.push(error));
-    expect(errors[0]?.message).toContain('founded already');
+    expect(errors[0]?.message).toContain('already bootstrapped');
     expect(openStore(store).identity!.storeId).toBe(storeId);
   });
 });

@@ -103,7 +103,7 @@ const mutants: readonly [string, keyof typeof recipes, object, string][] = [
       },
       delays: { firstLapse: () => 30 },
     }),
-    'was taken from who held it',
+    'was taken from its holder',
   ],
   [
     'a lock that reuses tokens',

@@ -42,7 +42,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
     rows: ['R2', 'R3'],
     bug: 'candidates that win without a majority',
     machine: provide({ guards: { hasMajority: () => true } }),
-    failure: /nobody can lead|two lead one term|Election Safety/u,
+    failure: /expected no leader|two leaders share a term|Election Safety/u,
   },
   {
     rows: ['R5'],
@@ -98,7 +98,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
     rows: ['R23', 'R25', 'K21'],
     bug: 'followers that ignore snapshot chunks',
     machine: provide({ actions: { takeChunk: rule(() => ({ patch: {}, effects: [] })) } }),
-    failure: /did not agree|is not over/u,
+    failure: /did not agree|did not finish/u,
   },
   {
     rows: ['R27', 'R28'],
@@ -130,7 +130,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
     rows: ['K8', 'K19'],
     bug: 'sessions that cache no results',
     part: { target: SessionTable.prototype, method: 'remember', wrap: () => () => {} },
-    failure: /there twice|more than was appended|read/u,
+    failure: /is duplicated|more than was appended|read/u,
   },
   {
     rows: ['K20'],
@@ -139,7 +139,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
       guards: { hasLostQuorum: () => false },
       actions: { startReadRound: rule(reading.confirmByLease) },
     }),
-    failure: /a minority has answered/u,
+    failure: /the minority responded/u,
   },
   {
     rows: ['K12'],
@@ -151,7 +151,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
     rows: ['K18'],
     bug: 'a slow network',
     change: { unreliable: true },
-    failure: /is not over after 33333/u,
+    failure: /did not finish within 33333/u,
   },
   {
     rows: ['K22'],

@@ -42,7 +42,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
   {
     rows: ['S2'],
     bug: 'a group that serves shards it does not own',
-    part: { target: ShardTable.prototype, method: 'objectionTo', wrap: () => () => undefined },
+    part: { target: ShardTable.prototype, method: 'redirectFor', wrap: () => () => undefined },
     failure: /has answered for 10 of 10 keys|is null/u,
   },
   {
@@ -51,7 +51,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
     bug: 'a source that serves migrating shards',
     part: {
       target: ShardTable.prototype,
-      method: 'objectionTo',
+      method: 'redirectFor',
       wrap: (objectionTo) =>
         function (this: ShardTable, shard) {
           const redirect = objectionTo.call(this, shard) as { readonly why: string } | undefined;
@@ -76,7 +76,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
   {
     rows: ['5A4', 'S12'],
     bug: 'a source that keeps the data of moved shards',
-    part: { target: Keyspace.prototype, method: 'removePlaces', wrap: () => () => {} },
+    part: { target: Keyspace.prototype, method: 'removeHashRange', wrap: () => () => {} },
     failure: /keep \d+ bytes|and have \d+/u,
   },
   {
@@ -84,7 +84,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
     bug: 'a source that serves shards after the move',
     part: {
       target: ShardTable.prototype,
-      method: 'carryOut',
+      method: 'apply',
       wrap: (carryOut) =>
         function (this: ShardTable, order, ...rest) {
           const original = order as MoveCommand;
@@ -92,7 +92,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
           return carryOut.call(this, notTaken, ...rest);
         },
     },
-    failure: /key \d+ is|not over after/u,
+    failure: /key \d+ is|did not finish within/u,
   },
   {
     // Only this row repeatedly crashes all groups during moves.
@@ -107,13 +107,13 @@ const scenarioMutants: readonly ScenarioMutant[] = [
           return { ...(pack.call(this) as PackedGroupShards), open: [] };
         },
     },
-    failure: /key \d+ is|not over after/u,
+    failure: /key \d+ is|did not finish within/u,
   },
   {
     rows: ['S1', '5B1'],
     bug: 'a rebalancer that never moves shards',
-    part: { target: Rebalancer.prototype, method: 'look', wrap: () => () => {} },
-    failure: /not over after/u,
+    part: { target: Rebalancer.prototype, method: 'reconcile', wrap: () => () => {} },
+    failure: /did not finish within/u,
   },
 ];
 

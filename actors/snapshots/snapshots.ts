@@ -243,7 +243,7 @@ export class Snapshots {
       store,
       stateMachine,
       base,
-      pieceBytes: turnLimits?.restoredBytesPerTurnMax,
+      chunkBytes: turnLimits?.restoredBytesPerTurnMax,
       defer: (run: () => void) => clock.defer(run),
       isCancelled: () => this.#isStopped,
     };

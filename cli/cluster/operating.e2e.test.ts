@@ -81,7 +81,7 @@ describe('operating a cluster', () => {
   it('rejects a transfer to an unknown server in one line', async () => {
     const { exitCode, stderr } = await runOnCluster('transfer', '--to', 's9');
     expect(exitCode).toBe(1);
-    expect(stderr).toMatch(/^raftchart: [^\n]*server s9 is no other voter[^\n]*\n$/u);
+    expect(stderr).toMatch(/^raftchart: [^\n]*server s9 is not another voter[^\n]*\n$/u);
   });
 
   it('makes every server take a snapshot', async () => {

@@ -72,7 +72,7 @@ beforeAll(async () => {
   const ports = await freePorts(3);
   servers = ports.map((port, index) => `s${index + 1}=127.0.0.1:${port}`).join();
   addresses = ports.map((port) => `127.0.0.1:${port}`).join();
-  await Promise.all(['s1', 's2', 's3'].map((id) => serve(id, '--found')));
+  await Promise.all(['s1', 's2', 's3'].map((id) => serve(id, '--bootstrap')));
   await Promise.all(['w1', 'w2'].map(startWorker));
 });
 afterAll(() => workplace.remove());

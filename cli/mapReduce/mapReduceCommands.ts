@@ -9,6 +9,7 @@ import {
   assertServerTls,
 } from '../cluster/securityOptions.js';
 import {
+  addBootstrapOption,
   assertListedInServers,
   requireServersOption,
   serverCommand,
@@ -111,18 +112,18 @@ function addWorker(mapReduce: Command, actions: Actions): void {
 
 function addServe(mapReduce: Command, actions: Actions): void {
   const description = 'run one server of a cluster that coordinates jobs';
-  const serve = requireServersOption(serverCommand(mapReduce, 'serve', description))
-    .option(
-      '--listen <address>',
-      'address to listen on, if different from the one in --servers',
-      addressValue,
-    )
-    .option('--found', 'bootstrap the server; for its first start only');
-  addServerProtection(serve).action((options: MapReduceServeOptions, command: Command) => {
-    assertListedInServers(options, command);
-    assertServerTls(options, command);
-    return actions.mapreduce({ type: 'serve', options });
-  });
+  const serve = requireServersOption(serverCommand(mapReduce, 'serve', description)).option(
+    '--listen <address>',
+    'address to listen on, if different from the one in --servers',
+    addressValue,
+  );
+  addServerProtection(addBootstrapOption(serve)).action(
+    (options: MapReduceServeOptions, command: Command) => {
+      assertListedInServers(options, command);
+      assertServerTls(options, command);
+      return actions.mapreduce({ type: 'serve', options });
+    },
+  );
 }
 
 function addClusterOptions(command: Command): Command {

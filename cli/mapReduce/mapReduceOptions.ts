@@ -34,7 +34,7 @@ export interface MapReduceWorkerOptions extends JobClusterOptions {
 }
 
 export interface MapReduceServeOptions extends InitOptions, ProtectionOptions {
-  readonly found?: boolean;
+  readonly bootstrap?: boolean;
   /** The address to listen on, if it differs from this server's entry in `servers`. */
   readonly listen?: Address;
 }

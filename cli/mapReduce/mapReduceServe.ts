@@ -20,7 +20,7 @@ import type { MapReduceServeOptions } from './mapReduceOptions.js';
 export async function mapReduceServe(options: MapReduceServeOptions): Promise<void> {
   const { id, cluster, servers, data } = options;
   const transport = transportOf(options);
-  if (options.found === true) await bootstrapFolder(options);
+  if (options.bootstrap === true) await bootstrapFolder(options);
   else await assertBootstrapped(options);
   const name = `server ${id} of cluster ${cluster}`;
   const store = directoryStore(data, (line) => console.error(`${name}: ${line}`));

@@ -13,7 +13,7 @@ import { existsSync } from 'node:fs';
 import process from 'node:process';
 import { setTimeout as wait } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { createServer, foundServer, replicate } from 'raftchart';
+import { bootstrapServer, createServer, replicate } from 'raftchart';
 import { directoryStore, tcpTransport } from 'raftchart/node';
 import { orderMachine } from '../order/orderMachine.js';
 import { orderApp } from './orderApp.js';
@@ -41,7 +41,7 @@ const servers = Object.fromEntries(options.servers.split(',').map((pair) => pair
 const cluster = 'orders';
 
 if (shouldBootstrap && !existsSync(folder)) {
-  await foundServer({ id, cluster, servers, store: directoryStore(folder) });
+  await bootstrapServer({ id, cluster, servers, store: directoryStore(folder) });
 }
 
 const minute = 60_000;

@@ -5,7 +5,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { createServer, foundServer, memoryNetwork, replicate, systemClock } from 'raftchart';
+import { bootstrapServer, createServer, memoryNetwork, replicate, systemClock } from 'raftchart';
 import { directoryStore } from 'raftchart/node';
 import { createActor, waitFor } from 'xstate';
 import { orderMachine } from './orderMachine.js';
@@ -33,7 +33,7 @@ const folder = await mkdtemp(path.join(tmpdir(), 'raftchart-order-'));
 try {
   // Bootstrap each server once, before its first start.
   for (const id of ids) {
-    await foundServer({ id, cluster, servers, store: directoryStore(path.join(folder, id)) });
+    await bootstrapServer({ id, cluster, servers, store: directoryStore(path.join(folder, id)) });
   }
   const firstRun = await startAll(folder);
   await machines.actor(firstRun[0], 'order', 'ann').execute({ type: 'place', item: 'tea' });

@@ -1,7 +1,7 @@
 /** A cluster of three servers inside the page, and the orders that it replicates. */
 import {
+  bootstrapServer,
   createServer,
-  foundServer,
   memoryNetwork,
   memoryStore,
   replicate,
@@ -38,7 +38,7 @@ export class Shop {
   /** Bootstraps and starts the three servers. */
   async open() {
     for (const [id, store] of this.#stores) {
-      await foundServer({ id, cluster, servers: addresses, store });
+      await bootstrapServer({ id, cluster, servers: addresses, store });
     }
     await Promise.all(ids.map((id) => this.start(id)));
   }

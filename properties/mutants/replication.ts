@@ -98,8 +98,8 @@ export const replicationMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/durability/durabilityGate.ts',
-        find: "return completed[completed.length - 1]?.lastIndex",
-        replace: "return completed[0]?.lastIndex",
+        find: 'return completed[completed.length - 1]?.lastIndex',
+        replace: 'return completed[0]?.lastIndex',
       },
     ],
   },
@@ -201,10 +201,8 @@ export const replicationMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/leading.ts',
-        find: `const { patch, effects } =
-          append({ ...context, leadership: office }, noOp, atMs);`,
-        replace: `const { patch, effects } = noOp.length === 0 ? undefined :
-          { patch: { leadership: office }, effects: [] };`,
+        find: 'appendAndReplicate({ ...context, leadership: initialLeadership },',
+        replace: '(() => ({ patch: { leadership: initialLeadership }, effects: [] }))(context,',
       },
       {
         file: 'machines/rules/leading.ts',

@@ -23,8 +23,8 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: moverFile,
-        find: "const lost = () => this.#send({ type: 'lost' });",
-        replace: "const lost = () => this.#send({ type: 'refused' });",
+        find: "const onNoResponse = () => this.#sendEvent({ type: 'lost' });",
+        replace: "const onNoResponse = () => this.#sendEvent({ type: 'refused' });",
       },
     ],
   },
@@ -34,7 +34,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: tableFile,
-        find: "const move = rangeContaining(this.#open, shard);",
+        find: 'const move = rangeContaining(this.#open, shard);',
         replace: 'const move = undefined;',
       },
     ],
@@ -43,7 +43,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'A destination discards finished decisions without raising its low watermark.',
     breaks: [oneOwner],
     unitTest: exhaustiveTest,
-    text: [{ file: arrivalsFile, find: "origin.floor = floor;", replace: '' }],
+    text: [{ file: arrivalsFile, find: 'origin.floor = floor;', replace: '' }],
   },
   'floor-too-high': {
     bug: 'A source reports all its moves as finished while some are in progress.',
@@ -74,8 +74,8 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: arrivalsFile,
-        find: "const isSameAttempt = staged?.attempt === attempt;",
-        replace: "const isSameAttempt = staged !== undefined;",
+        find: 'const isSameAttempt = staged?.attempt === attempt;',
+        replace: 'const isSameAttempt = staged !== undefined;',
       },
       { file: arrivalsFile, find: 'attempt < staged.attempt', replace: 'attempt < 0' },
     ],
@@ -96,7 +96,11 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'Shards that are migrating to one group start to move to another.',
     breaks: [oneOwner],
     text: [
-      { file: tableFile, find: "if (conflictingMove !== undefined) return", replace: 'if (first < 0) return' },
+      {
+        file: tableFile,
+        find: 'if (conflictingMove !== undefined) return',
+        replace: 'if (first < 0) return',
+      },
     ],
   },
   'taken-while-given': {
@@ -105,8 +109,8 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: tableFile,
-        find: "if (!mayAccept || this.#owned.some((ownedRange) => overlap(ownedRange, command))) return false;",
-        replace: "if (!mayAccept) return false;",
+        find: 'if (!mayAccept || this.#owned.some((ownedRange) => overlap(ownedRange, command))) return false;',
+        replace: 'if (!mayAccept) return false;',
       },
     ],
   },
@@ -131,7 +135,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: shardedFile,
-        find: "return this.#serveOrRedirect(query, true, () =>",
+        find: 'return this.#serveOrRedirect(query, true, () =>',
         replace: 'return ((run) => run())(() =>',
       },
     ],
@@ -142,8 +146,8 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: shardedFile,
-        find: "if (redirect === undefined) return run(shards);",
-        replace: "const done = run(shards); if (redirect === undefined) return done;",
+        find: 'if (redirect === undefined) return run(shards);',
+        replace: 'const done = run(shards); if (redirect === undefined) return done;',
       },
     ],
   },
@@ -154,7 +158,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: moverFile,
-        find: "this.#options = options; this.reconcile();",
+        find: 'this.#options = options; this.reconcile();',
         replace: 'this.#options = options;',
       },
     ],

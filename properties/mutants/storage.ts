@@ -11,7 +11,7 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walRecovery.ts',
-        find: "end <= bytes.length && crc32(bytes, payloadStart, end) === header.payloadCrc",
+        find: 'end <= bytes.length && crc32(bytes, payloadStart, end) === header.payloadCrc',
         replace: 'end <= bytes.length',
       },
     ],
@@ -25,8 +25,7 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walRecovery.ts',
-        find: `if (!isTorn)
-          this.#refuse(number, at, 'the checksum of the batch does not fit');`,
+        find: "if (!isTorn) this.#throwDamaged(number, offset, 'batch checksum mismatch');",
         replace: '',
       },
     ],
@@ -53,8 +52,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walRecovery.ts',
-        find: "tornRange: this.#tornRange,",
-        replace: "tornRange: undefined,",
+        find: 'tornRange: this.#tornRange,',
+        replace: 'tornRange: undefined,',
       },
     ],
     unitTest: 'actors/store/wal/walCrash.test.ts',
@@ -94,8 +93,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walRecords.ts',
-        find: "writeVote(writer, checkpoint.currentTerm, checkpoint.votedFor);",
-        replace: "writeVote(writer, checkpoint.currentTerm, undefined);",
+        find: 'writeVote(writer, checkpoint.currentTerm, checkpoint.votedFor);',
+        replace: 'writeVote(writer, checkpoint.currentTerm, undefined);',
       },
     ],
     unitTest: 'actors/store/wal/walReplay.test.ts',
@@ -125,7 +124,7 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walSegments.ts',
-        find: "return this.#hasDurableBatch && oldest !== undefined",
+        find: 'return this.#hasDurableBatch && oldest !== undefined',
         replace: 'return oldest !== undefined',
       },
     ],
@@ -138,8 +137,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/durability/diskWrites.ts',
-        find: "if (isBaseSafe && first > commitIndex) return;",
-        replace: "if (isBaseSafe || first > 0) return;",
+        find: 'if (isBaseSafe && first > commitIndex) return;',
+        replace: 'if (isBaseSafe || first > 0) return;',
       },
     ],
     unitTest: 'actors/durability/diskWrites.test.ts',
@@ -151,7 +150,7 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/transport/handshake.ts',
-        find: "if (hello.clusterId === clusterId) return this.#validateBootstrap(hello);",
+        find: 'if (hello.clusterId === clusterId) return this.#validateBootstrap(hello);',
         replace: 'if (hello.clusterId === clusterId) return undefined;',
       },
     ],
@@ -178,8 +177,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walReplay.ts',
-        find: "const stats = { recordCount: this.#recordCount, indexMax: this.#indexMax };",
-        replace: "const stats = { recordCount: this.#recordCount, indexMax: 0 };",
+        find: 'const stats = { recordCount: this.#recordCount, indexMax: this.#indexMax };',
+        replace: 'const stats = { recordCount: this.#recordCount, indexMax: 0 };',
       },
     ],
     unitTest: 'actors/store/wal/walReplay.test.ts',
@@ -191,8 +190,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walStore.ts',
-        find: "fullSegments: usedSegments.slice(0, -1),",
-        replace: "fullSegments: usedSegments,",
+        find: 'fullSegments: usedSegments.slice(0, -1),',
+        replace: 'fullSegments: usedSegments,',
       },
     ],
   },
@@ -203,8 +202,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walSegments.ts',
-        find: "this.#isCreatingSpare || this.#isOutOfSpace || !this.#hasDurableBatch) return;",
-        replace: "this.#isCreatingSpare || this.#isOutOfSpace) return;",
+        find: 'this.#isCreatingSpare || this.#isOutOfSpace || !this.#hasDurableBatch) return;',
+        replace: 'this.#isCreatingSpare || this.#isOutOfSpace) return;',
       },
     ],
   },
@@ -215,8 +214,8 @@ export const storageMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/store/wal/walBatches.ts',
-        find: "if (isEmpty(batch)) Object.assign(batch.stateBefore, this.state);",
-        replace: "Object.assign(batch.stateBefore, this.state);",
+        find: 'if (isEmpty(batch)) Object.assign(batch.stateBefore, this.state);',
+        replace: 'Object.assign(batch.stateBefore, this.state);',
       },
     ],
     unitTest: 'actors/store/wal/walRecovery.test.ts',

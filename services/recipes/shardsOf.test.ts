@@ -113,6 +113,6 @@ describe('the shard controller', () => {
     await expectRejected(controller.leave(), 'name a group at least');
     await expectRejected(controller.move('a', 3, 10), 'shards are numbered from 0 to 9');
     expect(await run(controller.query())).toEqual(before);
-    expect(() => shards(0)).toThrow('no whole number from 1 to 16384');
+    expect(() => shards(0)).toThrow('not an integer from 1 to 16384');
   });
 });

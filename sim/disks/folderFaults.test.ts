@@ -80,7 +80,7 @@ describe('a folder that was wiped', () => {
         lateOutcomes: late,
       } = play(faultWindow(800, 900, { kind: 'wipe', server }));
       expect(run.detected).toMatchObject([{ server: id, code: 'RAFT_NOT_FOUNDED', at: 900 }]);
-      expect(run.detected[0]!.message).toContain(`server ${id} was never founded`);
+      expect(run.detected[0]!.message).toContain(`server ${id} was never bootstrapped`);
       expect(runningIds(servers)).toEqual(['s1', 's2', 's3'].filter((other) => other !== id));
       expect(late).toEqual(allDone);
     }
@@ -224,8 +224,7 @@ describe('a folder that was restored from an old copy', () => {
       expect(Object.fromEntries(broken)).toMatchObject({
         'Leader Completeness': 's2 leads term 3 without entry 14 of term 2',
         'State Machine Safety': 's2 applied entry 5 of term 3, not 2 as s1 did',
-        'Nothing Acknowledged Is Lost':
-          's2 leads term 3 without entry 14, which a client was told of',
+        'Nothing Acknowledged Is Lost': 's2 leads term 3 without acknowledged entry 14',
       });
     });
 

@@ -150,7 +150,7 @@ const faults: readonly ContractFault<Transport>[] = [
 describe('the contract fails for a transport that', () => {
   it('delivers synchronously', async () => {
     const atOnce = { ...systemClock(), defer: (run: () => void) => run() };
-    const failure = await failureOf('never delivers synchronously', (runner) =>
+    const failure = await failureOf('delivers nothing inside the call that sends', (runner) =>
       transportContract(async () => pairWith(() => ({}), atOnce), runner),
     );
     expect(failure).toBe('does not hold: nothing arrives inside send');

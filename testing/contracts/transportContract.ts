@@ -49,7 +49,7 @@ const messageTests: ContractTests<TransportPair> = {
     );
   },
 
-  async 'never delivers synchronously'(pair) {
+  async 'delivers nothing inside the call that sends'(pair) {
     await openPair(pair);
     let isSending = false;
     let arrivedInside = 0;

@@ -155,7 +155,7 @@ describe('a server that has lost its folder', () => {
     const s4 = cluster.client({ ...lost, redisPort: ports[1] });
     await eventually(async () => expect(await s4.get('greeting')).toBe('hello'));
     expect(await applyChange({ add: { [lost.id]: addressAt(ports[2]) } })).toMatch(
-      /an id is used once/u,
+      /ids cannot be reused/u,
     );
   });
 

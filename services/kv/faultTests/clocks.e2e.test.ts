@@ -58,7 +58,7 @@ describe('a wall clock', () => {
       await shiftLeaderClock(dayMs);
       await client.set('key', 'value');
       expect(cluster.server(leader).stderr).toMatch(
-        /the wall clock jumped by -?86(39|40)\d{4} ms; expiries go on as before/u,
+        /the wall clock jumped by -?86(39|40)\d{4} ms; expiries are not affected/u,
       );
     });
   });

@@ -91,7 +91,7 @@ describe('a leadership transfer', () => {
   it('fails if there is no other server', () => {
     const { leader, errorOf } = clusterOf('a');
     expect(errorOf((done) => leader.admin.transfer(undefined, done))).toContain(
-      'nobody to hand over',
+      'no voter to hand over',
     );
     expect(leader.actor.isLeader).toBe(true);
   });

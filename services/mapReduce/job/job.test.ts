@@ -1,5 +1,7 @@
 /** Tests the transitions of the job statechart. */
+
 import { describe, expect, it } from 'vitest';
+import { failureMessage } from './jobFailures.js';
 import { TestJob } from './testJob.fixture.js';
 
 describe('a job', () => {
@@ -122,7 +124,7 @@ describe('a job', () => {
       testJob.send({ type: 'failed', token: testJob.ask('one')!, reason });
     }
     expect(testJob.snapshot.value).toBe('failed');
-    expect(testJob.snapshot.context.failure).toBe(
+    expect(failureMessage(testJob.snapshot.context.failure!)).toBe(
       'map task 0 (bytes 0 to 1 of f0) failed 2 times; the last time: second',
     );
   });

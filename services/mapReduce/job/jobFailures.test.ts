@@ -1,7 +1,8 @@
 /** Tests retries of failed tasks and the skipping of bad records. */
+
 import { describe, expect, it } from 'vitest';
 import { assignmentOf } from '../worker.js';
-import { skippedMax } from './jobFailures.js';
+import { failureMessage, skippedMax } from './jobFailures.js';
 import type { ByteRange } from './jobPlan.js';
 import { TestJob } from './testJob.fixture.js';
 
@@ -126,7 +127,7 @@ describe('a record on which a map task fails', () => {
     for (const record of [undefined, first, first]) job.fail(record);
     expect(job.snapshot.value).toBe('failed');
     expect(job.skipped).toEqual([]);
-    expect(job.snapshot.context.failure).toBe(
+    expect(failureMessage(job.snapshot.context.failure!)).toBe(
       'map task 0 failed 3 times; the last time at bytes 0 to 10 of f0: no good',
     );
   });
@@ -135,8 +136,11 @@ describe('a record on which a map task fails', () => {
     const job = skippingJob({ attemptsMax: 2 });
     job.report(job.ask('one'));
     for (const _ of [1, 2]) job.fail(first);
-    expect(job.snapshot.context.failure).toBe(
+    expect(failureMessage(job.snapshot.context.failure!)).toBe(
       'reduce task 0 failed 2 times; the last time: no good',
+    );
+    expect(job.snapshot.context.failure, 'the text in the state digests of existing logs').toBe(
+      'reduce task 0 came to nothing 2 times; the last time: no good',
     );
   });
 
@@ -154,7 +158,7 @@ describe('a record on which a map task fails', () => {
       for (const _ of [1, 2]) job.fail({ from, to: from + 1 });
     }
     expect(job.snapshot.value).toBe('failed');
-    expect(job.snapshot.context.failure).toBe(
+    expect(failureMessage(job.snapshot.context.failure!)).toBe(
       '1000 records are already skipped, and bytes 1000 to 1001 of f0 would be one more: no good',
     );
   });
