@@ -209,8 +209,8 @@ describe('the program', () => {
     [['shards', 'move', '7'], "missing required argument 'group'"],
     [['simulate', '--schedule', 'f', '--servers', '3'], "cannot be used with option '--servers"],
     [['simulate', '--schedule', 'f', '--faults', 'crash'], "cannot be used with option '--faults"],
-    [['replay', 'f', '--futures', '3'], '--futures is for the page of a run: give --html <file>'],
-    [['replay', 'f', '--guards'], '--guards is for the trace: give --json'],
+    [['replay', 'f', '--futures', '3'], '--futures requires --html <file>'],
+    [['replay', 'f', '--guards'], '--guards requires --json'],
     [['get'], "missing required argument 'key'"],
     [['get', 'a', 'b'], 'too many arguments'],
   ])('rejects %j with a reason prefixed by its name', async (args, reason) => {

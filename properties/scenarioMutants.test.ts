@@ -105,7 +105,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
     bug: 'the last entry of a snapshot applied twice',
     part: {
       target: Applier.prototype,
-      method: 'become',
+      method: 'adoptSnapshot',
       wrap: (become) =>
         function (this: Applier, head) {
           const index = Math.max(0, head.base.index - 1);
@@ -129,7 +129,7 @@ const scenarioMutants: readonly ScenarioMutant[] = [
   {
     rows: ['K8', 'K19'],
     bug: 'sessions that cache no results',
-    part: { target: SessionTable.prototype, method: 'remember', wrap: () => () => {} },
+    part: { target: SessionTable.prototype, method: 'cacheResult', wrap: () => () => {} },
     failure: /is duplicated|more than was appended|read/u,
   },
   {

@@ -105,7 +105,7 @@ describe('imports', () => {
     examples: ['raftchart', 'xstate', 'fast-check', 'fastify'],
     exports: [...parts, 'diagram'],
     fixtures: ['raftchart', 'xstate', 'ioredis', 'exports', ''],
-    bench: [...parts, 'ioredis', 'xstate'],
+    bench: [...parts, 'cli', 'ioredis', 'xstate'],
     cli: [...parts, 'diagram', 'commander'],
     tools: [...parts, 'cli', 'diagram', 'commander', '@microsoft/api-extractor'],
     '': ['machines', 'actors', 'services', 'tools', 'vitest'],

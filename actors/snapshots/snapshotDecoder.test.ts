@@ -187,7 +187,7 @@ describe('a malformed snapshot with valid checksums', () => {
       [headFrame, [sectionCodes.configuration, Uint8Array.of(0x7b)], sessionsFrame, stateFrame],
     ],
     [
-      `4294967295 sessions, where ${sessionLimits.sessionsMax} are allowed`,
+      `4294967295 sessions exceed the limit of ${sessionLimits.sessionsMax}`,
       [headFrame, configurationFrame, [sectionCodes.sessions, manySessions]],
     ],
     [

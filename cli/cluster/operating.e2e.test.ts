@@ -73,7 +73,7 @@ describe('operating a cluster', () => {
       resultOf(workspace.run('mapreduce', ...subcommand, address)),
     );
     for (const { exitCode, stderr } of await Promise.all(runs)) {
-      expect(stderr).toMatch(/^raftchart: [^\n]* has no jobs: name one of "mapreduce serve"\n$/u);
+      expect(stderr).toMatch(/^raftchart: [^\n]* runs no jobs: use one from "mapreduce serve"\n$/u);
       expect(exitCode).toBe(1);
     }
   });

@@ -11,7 +11,7 @@ export const clientMutants: readonly Mutant[] = [
     id: 'B65',
     bug: 'Sessions cache no results, so a retried command is applied again.',
     breaks: ['Exactly Once'],
-    part: { target: SessionTable.prototype, method: 'remember', wrap: () => () => {} },
+    part: { target: SessionTable.prototype, method: 'cacheResult', wrap: () => () => {} },
   },
   {
     id: 'B67',
@@ -21,8 +21,9 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/applier.ts',
-        find: "entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated(entry);",
-        replace: "entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated({\n          ...entry, stampMs: Math.floor(this.#options.monotonicMs()) });",
+        find: 'entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated(entry);',
+        replace: `entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated({
+          ...entry, stampMs: Math.floor(this.#options.monotonicMs()) });`,
       },
     ],
   },
@@ -102,8 +103,11 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/requests.ts',
-        find: "const updated = { ...remaining, inFlight };",
-        replace: "let { nextSequence } = remaining;\n          for (const request of retries)\n            if (request.sequence > 0) request.sequence = nextSequence++;\n          const updated = { ...remaining, inFlight, nextSequence };",
+        find: 'const updated = { ...remaining, inFlight };',
+        replace: `let { nextSequence } = remaining;
+          for (const request of retries)
+            if (request.sequence > 0) request.sequence = nextSequence++;
+          const updated = { ...remaining, inFlight, nextSequence };`,
       },
     ],
     unitTest: 'machines/rules/requests.test.ts',
@@ -129,7 +133,7 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/sessions.ts',
-        find: "const isFrozen = existing.generation !== this.#generation;",
+        find: 'const isFrozen = existing.generation !== this.#generation;',
         replace: 'const isFrozen = false;',
       },
     ],
@@ -142,8 +146,8 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/serverActor.ts',
-        find: "if (!hasMore) return;",
-        replace: "if (hasMore !== undefined) return;",
+        find: 'if (!hasMore) return;',
+        replace: 'if (hasMore !== undefined) return;',
       },
     ],
     unitTest: 'actors/serverActor.test.ts',
@@ -155,8 +159,8 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/applier.ts',
-        find: "this.#lastApplied = entry;",
-        replace: "if (index < end || end === commitIndex) this.#lastApplied = entry;",
+        find: 'this.#lastApplied = entry;',
+        replace: 'if (index < end || end === commitIndex) this.#lastApplied = entry;',
       },
     ],
   },
@@ -167,8 +171,10 @@ export const clientMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/serverActor.ts',
-        find: "const hasMore = this.#applier.apply(log, commitIndex);\n          this.#reads.serveReady(this.#applier.lastApplied);",
-        replace: "const hasMore = this.#applier.apply(log, commitIndex);\n          this.#reads.serveReady(commitIndex);",
+        find: `const hasMore = this.#applier.apply(log, commitIndex);
+          this.#reads.serveReady(this.#applier.lastApplied);`,
+        replace: `const hasMore = this.#applier.apply(log, commitIndex);
+          this.#reads.serveReady(commitIndex);`,
       },
     ],
   },

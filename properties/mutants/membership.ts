@@ -110,7 +110,7 @@ export const membershipMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/membership.ts',
-        find: "wanted.find((id) => config.retired.includes(id))",
+        find: 'wanted.find((id) => config.retired.includes(id))',
         replace: 'undefined',
       },
     ],
@@ -131,7 +131,7 @@ export const membershipMutants: readonly Mutant[] = [
       },
       {
         file: 'actors/membership/members.ts',
-        find: "current.commitIndex < current.leadership.noOpIndex",
+        find: 'current.commitIndex < current.leadership.noOpIndex',
         replace: 'false',
       },
     ],

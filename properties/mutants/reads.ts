@@ -71,8 +71,8 @@ export const readMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/leading.ts',
-        find: "return handleResponse(context, withoutSendTime(event), progress.round, next);",
-        replace: "return handleResponse(context, event, event.round, next);",
+        find: 'return handleResponse(context, withoutSendTime(event), progress.round, next);',
+        replace: 'return handleResponse(context, event, event.round, next);',
       },
     ],
     unitTest: 'machines/reads.test.ts',
@@ -84,8 +84,9 @@ export const readMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/snapshots.ts',
-        find: "return handleResponse(context, timing, progress.round, next, effects);",
-        replace: "return handleResponse(\n          context, timing, context.leadership.round, next, effects);",
+        find: 'return handleResponse(context, timing, progress.round, next, effects);',
+        replace: `return handleResponse(
+          context, timing, context.leadership.round, next, effects);`,
       },
     ],
   },
@@ -121,8 +122,8 @@ export const readMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/snapshots.ts',
-        find: "const timing = withoutSendTime(event);",
-        replace: "const timing = { from: event.from, atMs: event.atMs, sentMs: event.atMs };",
+        find: 'const timing = withoutSendTime(event);',
+        replace: 'const timing = { from: event.from, atMs: event.atMs, sentMs: event.atMs };',
       },
     ],
     unitTest: 'machines/leases.test.ts',
@@ -172,8 +173,8 @@ export const readMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/leading.ts',
-        find: "patchLeadership(leadership, { isNoticeDue: true })",
-        replace: "patchLeadership(leadership, { isNoticeDue: true, hasToldTimeoutNow: false })",
+        find: 'patchLeadership(leadership, { isNoticeDue: true })',
+        replace: 'patchLeadership(leadership, { isNoticeDue: true, hasToldTimeoutNow: false })',
       },
     ],
   },

@@ -43,7 +43,7 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     bug: 'A destination discards finished decisions without raising its low watermark.',
     breaks: [oneOwner],
     unitTest: exhaustiveTest,
-    text: [{ file: arrivalsFile, find: 'origin.floor = floor;', replace: '' }],
+    text: [{ file: arrivalsFile, find: 'source.floor = floor;', replace: '' }],
   },
   'floor-too-high': {
     bug: 'A source reports all its moves as finished while some are in progress.',
@@ -109,7 +109,8 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
     text: [
       {
         file: tableFile,
-        find: 'if (!mayAccept || this.#owned.some((ownedRange) => overlap(ownedRange, command))) return false;',
+        find: `if (!mayAccept || this.#owned.some((ownedRange)
+          => overlap(ownedRange, command))) return false;`,
         replace: 'if (!mayAccept) return false;',
       },
     ],

@@ -58,13 +58,14 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/snapshots/snapshotTaker.ts',
-        find: "if (frame.done === true) {",
-        replace: "if (frame.done === true) { taken({ base, configuration }, bytes);",
+        find: 'if (frame.done === true) {',
+        replace: 'if (frame.done === true) { taken({ base, configuration }, bytes);',
       },
       {
         file: 'actors/store/wal/walCompaction.ts',
-        find: "const coveredIndex = Math.min(this.#compactIndex, this.#snapshots.newest?.index ?? 0);",
-        replace: "const coveredIndex = this.#compactIndex;",
+        find: `const coveredIndex = Math.min(this.#compactIndex,
+          this.#snapshots.newest?.index ?? 0);`,
+        replace: 'const coveredIndex = this.#compactIndex;',
       },
     ],
     unitTest: 'actors/store/wal/walCompaction.test.ts',
@@ -76,8 +77,8 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/applier.ts',
-        find: "this.#lastApplied = base;",
-        replace: "this.#lastApplied = { ...base, index: Math.max(0, base.index - 1) };",
+        find: 'this.#lastApplied = base;',
+        replace: 'this.#lastApplied = { ...base, index: Math.max(0, base.index - 1) };',
       },
     ],
   },
@@ -88,8 +89,8 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/applying/applier.ts',
-        find: "this.#entriesSinceSnapshot = Math.max(0, this.#entriesSinceSnapshot - entries);",
-        replace: "this.#entriesSinceSnapshot = 0;",
+        find: 'this.#entriesSinceSnapshot = Math.max(0, this.#entriesSinceSnapshot - entries);',
+        replace: 'this.#entriesSinceSnapshot = 0;',
       },
     ],
     unitTest: 'actors/snapshots/snapshots.test.ts',
@@ -141,7 +142,7 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/snapshots/snapshotTransfer.ts',
-        find: "if (isLast) transfer.decoder.finish();",
+        find: 'if (isLast) transfer.decoder.finish();',
         replace: '',
       },
     ],
@@ -154,8 +155,11 @@ export const snapshotMutants: readonly Mutant[] = [
     text: [
       {
         file: 'actors/snapshots/snapshotTransfer.ts',
-        find: "if (isLast) this.#commit(transfer);",
-        replace: "if (isLast) {\n          this.#options.snapshotStored(transfer.snapshot);\n          this.#commit(transfer);\n        }",
+        find: 'if (isLast) this.#commit(transfer);',
+        replace: `if (isLast) {
+          this.#options.snapshotStored(transfer.snapshot);
+          this.#commit(transfer);
+        }`,
       },
     ],
     unitTest: 'actors/snapshots/snapshotTransferReceiver.test.ts',

@@ -87,20 +87,20 @@ export const transactionMutants: readonly Mutant[] = [
     [serializable],
     {
       file: participantFile,
-      find: "if (locks.size === 0) return undefined;",
+      find: 'if (locks.size === 0) return undefined;',
       replace: 'return undefined;',
     },
   ),
   searchOnlyMutant('moved-while-held', 'Locked shards can be moved.', [serializable, atomic], {
     file: 'services/shards/shardMover.ts',
-    find: "if (chunkIndex === 0 && isLocked(this.#move)) {",
-    replace: "if (chunkIndex < 0) {",
+    find: 'if (chunkIndex === 0 && isLocked(this.#move)) {',
+    replace: 'if (chunkIndex < 0) {',
   }),
   mutant(
     'floor',
     'A participant discards ended transactions without raising its low watermark.',
     [serializable, atomic],
-    { file: tableFile, find: "origin.floor = floor;", replace: '' },
+    { file: tableFile, find: 'origin.floor = floor;', replace: '' },
   ),
   mutant(
     'floor-open',
@@ -108,8 +108,8 @@ export const transactionMutants: readonly Mutant[] = [
     [serializable, atomic],
     {
       file: tableFile,
-      find: "return this.#open.all()[0]?.transaction ?? this.#nextId;",
-      replace: "return this.#nextId;",
+      find: 'return this.#open.all()[0]?.transaction ?? this.#nextId;',
+      replace: 'return this.#nextId;',
     },
   ),
   mutant(
@@ -128,7 +128,7 @@ export const transactionMutants: readonly Mutant[] = [
     [serializable, atomic],
     {
       file: tableFile,
-      find: "known.set(transaction, decision);",
+      find: 'known.set(transaction, decision);',
       replace: '',
     },
   ),
@@ -163,8 +163,8 @@ export const transactionMutants: readonly Mutant[] = [
     [atomic],
     {
       file: recoveryFile,
-      find: "if (this.#watched.get(record.transaction) === undefined)",
-      replace: "if (record === undefined)",
+      find: 'if (this.#watched.get(record.transaction) === undefined)',
+      replace: 'if (record === undefined)',
     },
   ),
   searchOnlyMutant(
@@ -187,7 +187,7 @@ export const transactionMutants: readonly Mutant[] = [
       replace: '(a.commands.length - b.commands.length)',
     },
     { file: tableFile, find: '|| !isInOrder', replace: '' },
-    { file: 'services/transactions/coordinator.ts', find: "> lockTimeoutMs", replace: '> 1e9' },
+    { file: 'services/transactions/coordinator.ts', find: '> lockTimeoutMs', replace: '> 1e9' },
   ),
   {
     ...searchOnlyMutant(
@@ -196,21 +196,21 @@ export const transactionMutants: readonly Mutant[] = [
       [serializable],
       {
         file: batchingFile,
-        find: "groupResults.slice(first, end)",
-        replace: "groupResults",
+        find: 'groupResults.slice(first, end)',
+        replace: 'groupResults',
       },
     ),
     unitTest: 'services/transactions/transactionBatcher.test.ts',
   },
   readMutant('read-once', 'A read of several groups does not validate its results.', {
     file: 'services/transactions/readTransaction.ts',
-    find: "this.#validate(parts, results, ",
+    find: 'this.#validate(parts, results, ',
     replace: "((whole) => this.#done({ type: 'read', whole, isRepeated: false }))(",
   }),
   {
     ...readMutant('read-while-held', 'Locked shards count as unchanged.', {
       file: shardedFile,
-      find: "&& !this.#redirectFor(reading.shards, true)",
+      find: '&& !this.#redirectFor(reading.shards, true)',
       replace: '',
     }),
     // The cast is safe: playing a schedule never inspects the commands.
@@ -218,12 +218,12 @@ export const transactionMutants: readonly Mutant[] = [
   },
   readMutant('read-restored', 'A restored state counts as unchanged.', {
     file: 'services/transactions/shardChanges.ts',
-    find: "#firstTrackedIndex = Number.POSITIVE_INFINITY;",
-    replace: "#firstTrackedIndex = 0;",
+    find: '#firstTrackedIndex = Number.POSITIVE_INFINITY;',
+    replace: '#firstTrackedIndex = 0;',
   }),
   readMutant('read-returned', 'Shards that moved away and back count as unchanged.', {
     file: shardedFile,
-    find: "this.#changes?.markRangeChanged(shards);",
+    find: 'this.#changes?.markRangeChanged(shards);',
     replace: '',
   }),
 ];

@@ -68,7 +68,7 @@ export const transferMutants: readonly Mutant[] = [
       {
         file: 'machines/rules/transfer.ts',
         find: "const cannotLead = context.disk !== 'ok' ||",
-        replace: "const cannotLead =",
+        replace: 'const cannotLead =',
       },
     ],
     unitTest: 'machines/diskConditions.test.ts',

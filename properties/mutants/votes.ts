@@ -21,8 +21,8 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/election.ts',
-        find: "broadcast(context, request, write.number)",
-        replace: "broadcast(context, request, 0)",
+        find: 'broadcast(context, request, write.number)',
+        replace: 'broadcast(context, request, 0)',
       },
       {
         file: 'machines/rules/election.ts',
@@ -40,7 +40,12 @@ export const voteMutants: readonly Mutant[] = [
       {
         file: 'actors/store/wal/walStore.ts',
         find: 'batches.addVote(write.currentTerm, write.votedFor);',
-        replace: "{\n          batches.addVote(write.currentTerm, undefined);\n          batches.endWrite(write.number);\n          this.#writeNextBatch();\n          batches.addVote(write.currentTerm, write.votedFor);\n        }",
+        replace: `{
+          batches.addVote(write.currentTerm, undefined);
+          batches.endWrite(write.number);
+          this.#writeNextBatch();
+          batches.addVote(write.currentTerm, write.votedFor);
+        }`,
       },
     ],
   },
@@ -132,8 +137,9 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/election.ts',
-        find: "if (!shouldYield(context)) return { patch: {}, effects: [response] };",
-        replace: "const patch = { leaderContactMs: event.atMs };\n          if (!shouldYield(context)) return { patch, effects: [response] };",
+        find: 'if (!shouldYield(context)) return { patch: {}, effects: [response] };',
+        replace: `const patch = { leaderContactMs: event.atMs };
+          if (!shouldYield(context)) return { patch, effects: [response] };`,
       },
     ],
   },
@@ -145,8 +151,8 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/following.ts',
-        find: "effects: [rejectionResponse(context, event), followerTimer(context)],",
-        replace: "effects: [rejectionResponse(context, event)],",
+        find: 'effects: [rejectionResponse(context, event), followerTimer(context)],',
+        replace: 'effects: [rejectionResponse(context, event)],',
       },
     ],
   },
@@ -158,7 +164,7 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/election.ts',
-        find: "return event.atMs - context.leaderContactMs < followerTimer(context).minMs;",
+        find: 'return event.atMs - context.leaderContactMs < followerTimer(context).minMs;',
         replace: 'return false;',
       },
     ],
@@ -179,8 +185,9 @@ export const voteMutants: readonly Mutant[] = [
     text: [
       {
         file: 'machines/rules/timeouts.ts',
-        find: "return electionTimer(context, estimatedElectionMs(context) * backoffFactor, backoffFactor);",
-        replace: "return electionTimer(context, 0 * backoffFactor);",
+        find: `return electionTimer(context, estimatedElectionMs(context)
+          * backoffFactor, backoffFactor);`,
+        replace: 'return electionTimer(context, 0 * backoffFactor);',
       },
       {
         file: 'machines/rules/timeouts.ts',

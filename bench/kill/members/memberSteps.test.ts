@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { initialMemberCount, memberArgs, memberStep, stepsPerCycle } from './memberSteps.js';
+import { initialMemberCount } from './changingCluster.js';
+import { memberArgs, memberStep, stepsPerCycle } from './memberSteps.js';
 
 const commandFor = (joining: readonly number[], leaving?: number) =>
   memberArgs({ joining, leaving }, (server) => `h:${server}`).join(' ');

@@ -142,7 +142,7 @@ const withoutCondition: Readonly<Record<string, ConditionMutant>> = {
   'sessions in the snapshot': {
     part: {
       target: Applier.prototype,
-      method: 'become',
+      method: 'adoptSnapshot',
       wrap: (become) =>
         function (head) {
           return become.call(this, { ...head, sessions: [] });

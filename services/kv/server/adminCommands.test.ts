@@ -85,7 +85,7 @@ describe('a leadership transfer', () => {
     const [follower] = others;
     const message = errorOf((done) => follower!.admin.transfer(undefined, done));
     expect(message).toBe(`server ${follower!.actor.id} does not lead, ${leader.actor.id} does`);
-    expect(errorOf((done) => leader.admin.transfer('nobody', done))).toContain('no other voter');
+    expect(errorOf((done) => leader.admin.transfer('nobody', done))).toContain('not another voter');
   });
 
   it('fails if there is no other server', () => {
