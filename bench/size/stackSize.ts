@@ -4,7 +4,7 @@
  * undisturbed, suspended during the installation, and killed during it.
  */
 
-import { cpSync } from 'node:fs';
+import { cpSync, lstatSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
@@ -310,7 +310,9 @@ export class JoinTrial {
 function withCopiedFolder(server: MonitoredServer, name: string): MonitoredServer {
   const { folder, id } = server.options;
   const copy = join(dirname(dirname(folder)), name, id);
-  cpSync(folder, copy, { recursive: true });
+  // A killed server leaves its lock behind, a socket that Node cannot copy.
+  const filter = (path: string) => !lstatSync(path).isSocket();
+  cpSync(folder, copy, { recursive: true, filter });
   const unlimited = Number.MAX_SAFE_INTEGER;
   return server.withFolder(copy, {
     snapshotAfterBytes: unlimited,
