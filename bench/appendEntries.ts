@@ -1,7 +1,4 @@
-/**
- * Measures the CPU time that a follower's machine and stepper spend on an AppendEntries with one
- * entry.
- */
+/** Measures the CPU time of a follower's machine and stepper for a one-entry AppendEntries. */
 
 import { firstEntry } from '../actors/bootstrap.js';
 import { noSnapshot } from '../machines/context.js';
@@ -29,9 +26,7 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   return isMet;
 }
 
-/**
- * Uses several short logs, as compaction would. One huge log would measure the garbage collector.
- */
+/** Uses several short logs, as compaction would. A huge one would measure garbage collection. */
 function measure(): number {
   let micros = 0;
   for (let log = 0; log < logCount; log++) micros += appendTo(newFollower());

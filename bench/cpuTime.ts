@@ -12,10 +12,7 @@ export function processCpuSeconds(pids: readonly number[]): number {
   );
 }
 
-/**
- * Parses user plus system time from /proc/<pid>/stat. The process name may contain spaces and
- * parentheses.
- */
+/** Parses user plus system time from /proc/<pid>/stat, whose name field may hold any character. */
 export function parseCpuSeconds(stat: string): number {
   const fields = fieldsAfterName(stat);
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;

@@ -1,10 +1,7 @@
 /** Reads Linux's counters of disk flush requests. */
 import { readFileSync } from 'node:fs';
 
-/**
- * Returns the flush requests of each disk since boot. The map is empty if the kernel does not count
- * them.
- */
+/** Returns each disk's flush requests since boot. Empty if the kernel does not count them. */
 export function readFlushCounts(): Map<string, number> {
   try {
     return parseFlushCounts(readFileSync('/proc/diskstats', 'utf8'));

@@ -15,10 +15,7 @@ export function tableLines(
   return [formatRow(header), rule, ...rows.map(formatRow)].map((text) => text.trimEnd());
 }
 
-/**
- * Formats with three significant digits below 100, and otherwise as an integer with thousands
- * separators.
- */
+/** Formats with three significant digits below 100, and otherwise as a grouped integer. */
 export function formatNumber(value: number): string {
   if (!Number.isFinite(value)) return '-';
   if (value < 100) return value.toPrecision(3);

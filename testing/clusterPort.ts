@@ -58,9 +58,7 @@ export class ClusterPort implements RequestPort {
   }
 }
 
-/**
- * A transport that rejects every forwarded request, so that the client retries at the new leader.
- */
+/** A transport that rejects every forwarded request, so the client retries at the new leader. */
 const rejectingTransport: Transport = {
   messages$: NEVER,
   notices$: NEVER,

@@ -66,9 +66,7 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
   eventually<T>(condition: () => T, withinMs?: number): Promise<NonNullable<T>>;
   /** Advances virtual time until `promise` settles, as in `settled(cluster.execute(1))`. */
   settled<T>(promise: PromiseLike<T>, withinMs?: number): Promise<T>;
-  /**
-   * Returns the leader. If several servers claim to lead, returns the one with the highest term.
-   */
+  /** Returns the leader. Of several that claim to lead, returns the one with the highest term. */
   leader(): ServerId | undefined;
   /** Throws `LawBrokenInTest` if the servers have violated a Raft invariant. */
   check(): void;

@@ -8,9 +8,7 @@ import type { AsyncHook } from 'node:async_hooks';
 export interface LeakDetector {
   /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
   pending(): readonly string[];
-  /**
-   * Whether an open resource may finish within a few event-loop ticks, and is worth waiting for.
-   */
+  /** Whether an open resource may finish within a few event-loop ticks, so is worth awaiting. */
   readonly isDueSoon: boolean;
   stop(): void;
 }
@@ -60,9 +58,7 @@ export function createLeakDetector(): LeakDetector | undefined {
 
 class NodeLeakDetector implements LeakDetector {
   readonly #opened = new Map<number, OpenResource>();
-  /**
-   * The async resources whose callbacks belong to this test: the current one and its descendants.
-   */
+  /** The async resources that belong to this test: the current one and its descendants. */
   readonly #testResources = new WeakSet<object>();
   readonly #hook: AsyncHook;
 

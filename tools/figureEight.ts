@@ -97,7 +97,6 @@ function notesOf({ case: { schedule } }: Found, runs: number): readonly string[]
   ];
 }
 
-/** The descriptions of the targets of faults. */
 const targetDescriptions: Readonly<Record<string, string>> = {
   leader: 'the leader',
   elected: 'the next server to be elected',

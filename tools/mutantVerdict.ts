@@ -48,10 +48,7 @@ const project = path.dirname(path.resolve(dist));
 const shrinkTimeMs = 120_000;
 const testTimeoutMs = 600_000;
 
-/**
- * Returns the mutated contents of the built files that a mutant changes, by URL. Throws a
- * RangeError if a change does not match exactly once.
- */
+/** Returns the mutated built files by URL. Throws unless each change matches exactly once. */
 export function mutantSources({ id, text = [] }: Mutant): Record<string, string> {
   const sources: Record<string, string> = {};
   for (const change of text) {

@@ -28,7 +28,6 @@ import {
   runRemovalTests,
 } from './mutantVerdict.js';
 
-/** The parsed command-line options. */
 export interface MutantsOptions {
   readonly mutants: readonly Mutant[];
   readonly seeds: number;

@@ -1,7 +1,4 @@
-/**
- * `npm run search -- --scenarios`: runs the scenario tables with one fresh seed after another. `npm
- * test` runs them with seed 1.
- */
+/** `npm run search -- --scenarios`: runs the scenario tables with one fresh seed after another. */
 
 import type { CampaignShard } from '../cli/simulator/campaignScope.js';
 import { clientLaws } from '../properties/laws/clients/clientLaws.js';

@@ -51,7 +51,6 @@ interface LoadConnection {
   readonly outstanding: number;
 }
 
-/** The state of a run in progress. */
 interface ActiveRun {
   stopAtMs: number;
   readonly operationsMax: number;

@@ -33,10 +33,7 @@ const idleMegabytesMax = 120;
 /** If other processes use more cores than this, the ratios are unreliable. */
 const otherCoresMax = 0.3;
 
-/**
- * Prints each missed target, and returns whether all were met. Throws if a system is not durable or
- * an operation fails.
- */
+/** Returns whether all targets were met. Throws if a system is not durable or a request fails. */
 export async function run(print: Print): Promise<boolean> {
   if (process.platform !== 'linux') {
     print(`skipped: processor time is read from /proc, which ${process.platform} does not have`);
@@ -59,9 +56,7 @@ export async function run(print: Print): Promise<boolean> {
   return missedTargets.length === 0;
 }
 
-/**
- * Runs all workloads, and returns a line for each target that `subject` misses against `baseline`.
- */
+/** Runs all workloads. Returns a line for each target that `subject` misses against `baseline`. */
 export async function compareContenders(
   subject: Contender,
   baseline: Contender,

@@ -59,9 +59,7 @@ export async function checkSyncs(
   }
 }
 
-/**
- * Kills all servers during writes, and checks that every acknowledged write survives the restart.
- */
+/** Kills all servers during writes, and checks that every acknowledged write survives. */
 export async function checkCrashRecovery(contender: Contender, print: Print): Promise<void> {
   const { cluster } = contender;
   const writer = contender.connect(await cluster.leaderPort());

@@ -37,9 +37,7 @@ const operations: Readonly<Record<OperationKind, GrpcOperation>> = {
   get: { name: 'get', method: 'Range', encode: rangeRequest, responseBytesMin: valueBytes + 1 },
 };
 
-/**
- * Returns a generator that divides the outstanding calls among up to `connections` TCP connections.
- */
+/** Returns a generator that divides the calls among up to `connections` TCP connections. */
 export function grpcGenerator(connections: number): LoadGenerator {
   return {
     open: (port, kind, outstanding) =>
@@ -133,10 +131,7 @@ class GrpcProtocol implements LoadProtocol {
     if (length >= this.#operation.responseBytesMin) this.#hasMessage[slotOf(streamId)] = 1;
   }
 
-  /**
-   * A failed call ends without a message. Its status is in compressed headers, which are not
-   * decoded here.
-   */
+  /** A failed call has no message. Its status is in compressed headers, which are not decoded. */
   #onStreamEnd(streamId: number, onResponse: (beganMs: number) => void): void {
     if (streamId === openingStreamId) return;
     const slot = slotOf(streamId);

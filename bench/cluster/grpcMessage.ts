@@ -9,10 +9,7 @@ export function putRequest(key: string, value: string): Uint8Array {
   return grpcMessage(putFields(key, value));
 }
 
-/**
- * etcd's TxnRequest without a condition: field 2 repeats the operations, and field 2 of each is a
- * put.
- */
+/** etcd's unconditional TxnRequest: field 2 repeats the operations, whose field 2 is a put. */
 export function putAllRequest(keys: readonly string[], value: string): Uint8Array {
   const puts = keys.map((key) => messageField(2, messageField(2, putFields(key, value))));
   return grpcMessage(concatenate(puts));
@@ -23,9 +20,7 @@ export function rangeToRequest(key: string, end: string): Uint8Array {
   return grpcMessage(concatenate([bytesField(1, key), bytesField(2, end)]));
 }
 
-/**
- * etcd's RangeRequest for one key. `serializable` defaults to false, so the read is linearizable.
- */
+/** etcd's RangeRequest for one key. The read is linearizable, which is etcd's default. */
 export function rangeRequest(key: string): Uint8Array {
   return grpcMessage(bytesField(1, key));
 }

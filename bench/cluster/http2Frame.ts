@@ -19,9 +19,7 @@ export const ackFlag = 0x1;
 const endHeadersFlag = 0x4;
 
 export const http2HeaderBytes = 9;
-/**
- * The default SETTINGS_MAX_FRAME_SIZE (RFC 9113, section 6.5.2), which this client does not raise.
- */
+/** The default SETTINGS_MAX_FRAME_SIZE (RFC 9113, section 6.5.2), which this client keeps. */
 const frameBytesMax = 16_384;
 const encoder = new TextEncoder();
 
@@ -63,9 +61,7 @@ export function connectionPreface(): Uint8Array {
   ]);
 }
 
-/**
- * Encodes the headers of a connection's first call, adding four of them to the HPACK dynamic table.
- */
+/** Encodes the headers of a connection's first call, adding four to the HPACK dynamic table. */
 export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
     methodPost,

@@ -17,15 +17,12 @@ export interface Load {
   close(): void;
 }
 
-/**
- * When to stop sending: after a duration, after a number of operations, or when a promise settles.
- */
+/** When to stop sending: after a duration or a number of operations, or when a promise settles. */
 export type StopCondition =
   | { readonly ms: number }
   | { readonly operations: number }
   | { readonly ended: Promise<unknown> };
 
-/** The result of one run of a load. */
 export interface LoadResult {
   readonly operations: number;
   readonly seconds: number;

@@ -1,7 +1,4 @@
-/**
- * Measures throughput, latency and CPU time of the contenders in alternating rounds, and compares
- * the results with a target.
- */
+/** Measures the contenders' throughput, latency and CPU time, and compares them with a target. */
 
 import { machineCpuSeconds, processCpuSeconds } from '../cpuTime.js';
 import { median } from '../percentile.js';
@@ -18,7 +15,6 @@ export interface Workload {
   readonly outstanding: number;
 }
 
-/** Returns the workload's label in tables and messages. */
 export function workloadLabel({ kind, connections, outstanding }: Workload): string {
   const shape =
     connections === 1
@@ -46,10 +42,7 @@ export interface Measurement {
   readonly generatorMicroseconds: number;
 }
 
-/**
- * Runs one round against the leader. Rejects, naming the contender and workload, if an operation
- * fails.
- */
+/** Runs one round against the leader. Rejects if an operation fails. */
 export async function measure(
   contender: Contender,
   workload: Workload,

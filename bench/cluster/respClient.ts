@@ -20,10 +20,7 @@ export class RespClient {
     );
   }
 
-  /**
-   * Sends a command and returns its reply. Rejects on an error reply, a closed connection, or a
-   * timeout of five seconds.
-   */
+  /** Returns the command's reply. Rejects on an error reply, a closed connection or a timeout. */
   async command(...args: readonly string[]): Promise<RespReply> {
     const timer = setTimeout(
       () => this.#socket.destroy(new Error('reply timed out')),

@@ -19,10 +19,7 @@ const lineBytesMax = 64 * 1024;
 export class ReplyScanner {
   #partialReply = new Uint8Array(0);
 
-  /**
-   * Calls `onReply` with the position of each complete reply. `chunk` may be overwritten
-   * afterwards. Throws on RESP3 types.
-   */
+  /** Reports each complete reply. `chunk` may be overwritten afterwards. Throws on RESP3 types. */
   scan(chunk: Uint8Array, onReply: (bytes: Uint8Array, start: number, end: number) => void): void {
     const bytes = this.#partialReply.length === 0 ? chunk : concatBytes(this.#partialReply, chunk);
     let offset = 0;

@@ -12,7 +12,6 @@ export function keyName(index: number): string {
   return `key:${index.toString().padStart(12, '0')}`;
 }
 
-/** All keys, in numeric order. */
 export const benchKeys: readonly string[] = Array.from({ length: benchKeyCount }, (_, i) =>
   keyName(i),
 );
@@ -40,7 +39,6 @@ export class RequestBlock {
     }
   }
 
-  /** Length of one request. */
   get requestBytes(): number {
     return this.#requestBytes;
   }

@@ -51,7 +51,6 @@ export abstract class ProcessCluster {
     return [...this.clientPorts.keys()];
   }
 
-  /** The client ports of the members. */
   get memberPorts(): readonly number[] {
     return this.members.map((server) => this.clientPorts[server]!);
   }

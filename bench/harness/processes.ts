@@ -31,7 +31,6 @@ export function spawnNode(args: readonly string[], logPath: string): ManagedProc
   return spawnLogged([process.execPath, ...nodeOptions, ...args], logPath, env);
 }
 
-/** Spawns the `raftchart` command. */
 export function spawnRaftchart(
   args: readonly string[],
   logPath: string,

@@ -1,7 +1,4 @@
-/**
- * The main scenario of the kill test: injects every fault in turn into an otherwise healthy
- * cluster.
- */
+/** The kill test's main scenario: injects every fault in turn into a healthy cluster. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withCluster } from '../harness/processCluster.js';

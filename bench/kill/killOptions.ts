@@ -2,10 +2,7 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { type CaseName, killCases } from './cases/killCases.js';
 
-/**
- * A scenario: all faults, membership changes, slot moves, or leader kills under an adverse
- * condition.
- */
+/** All faults, membership changes, slot moves, or leader kills under an adverse condition. */
 export type ScenarioName = 'faults' | 'members' | 'shards' | CaseName;
 
 const scenarioNames: readonly ScenarioName[] = [

@@ -150,10 +150,7 @@ function drawRow(kill: KillRow, countMax: number, baselineY: number): string[] {
   ];
 }
 
-/**
- * Returns the outline of the histogram in integer units, which keeps the path short. Bars are
- * clipped at `countMax`.
- */
+/** Outlines the histogram, clipped at `countMax`. Integer units keep the path short. */
 function histogramPath(counts: readonly number[], countMax: number): string {
   let path = 'M0 0';
   let [level, runLength] = [0, 0];

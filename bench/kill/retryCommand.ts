@@ -1,7 +1,4 @@
-/**
- * Runs an administrative `raftchart` command, as a user would, and retries it while servers are
- * killed.
- */
+/** Runs an administrative `raftchart` command, and retries it while servers are killed. */
 import { join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
 import { spawnRaftchart } from '../harness/processes.js';

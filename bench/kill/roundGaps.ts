@@ -1,6 +1,4 @@
-/**
- * Attributes gaps in acknowledgements to rounds, and checks them against the availability limits.
- */
+/** Attributes gaps in acknowledgements to rounds, and checks them against availability limits. */
 import { defaultSettings } from '../../machines/settings.js';
 import { median } from '../percentile.js';
 import { type Gap, gapMs, gapsWithin, longestGap } from './gaps.js';
@@ -36,9 +34,7 @@ export function gapsOfRounds(
   }));
 }
 
-/**
- * Returns the median gap of the rounds that removed the leader, or undefined if there were none.
- */
+/** Returns the median gap of the rounds that removed the leader, if there were any. */
 export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
   const gapsMs = gaps
     .filter(({ round }) => leaderFaults.has(round.fault))

@@ -48,10 +48,7 @@ export function summaryLines(history: AppendHistory, gaps: readonly RoundGaps[])
   ];
 }
 
-/**
- * Formats the outcome counts, and warns if an outcome never occurred, since its guarantee was then
- * not tested.
- */
+/** Formats the outcome counts. Warns of outcomes that never occurred, and so were not tested. */
 export function outcomeLines(history: AppendHistory): string[] {
   const { notDone, unknown } = history.counts();
   const missing = [

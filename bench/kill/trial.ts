@@ -1,7 +1,4 @@
-/**
- * Runs a trial: keeps a cluster under load, injects one fault per round, and records what clients
- * observe.
- */
+/** Runs a trial: injects one fault per round under load, and records what clients observe. */
 
 import type { ServerStatus } from '../../cli/cluster/clusterPolling.js';
 import { sleep, waitFor } from '../../cli/polling.js';
@@ -23,7 +20,6 @@ import { roundLine } from './summary.js';
 
 export type Print = (line: string) => void;
 
-/** Timeout for the first acknowledgement. */
 const firstAckTimeoutMs = 60_000;
 
 export interface TrialResult {

@@ -1,7 +1,4 @@
-/**
- * Checks the final values against the history of appends: the guarantees of docs/guarantees.md, as
- * far as append-only values can show them.
- */
+/** Checks the final values against the history of appends, by the rules of docs/guarantees.md. */
 import type { SentTag } from './history.js';
 import type { Outage } from './rounds.js';
 
@@ -27,10 +24,7 @@ interface TagOccurrence {
   readonly end: number;
 }
 
-/**
- * Returns the guarantees that `values` violates. A tag with unknown outcome may occur once or not
- * at all.
- */
+/** Returns the guarantees that `values` violates. A tag of unknown outcome occurs at most once. */
 export function verifyTags(
   sent: readonly SentTag[],
   values: ReadonlyMap<string, string>,

@@ -1,7 +1,4 @@
-/**
- * Generates a deterministic text file of any size, with a skewed word frequency like natural
- * language.
- */
+/** Generates a deterministic text file of any size, with word frequencies like natural text. */
 import { appendFileSync, writeFileSync } from 'node:fs';
 
 const vocabularySize = 50_000;

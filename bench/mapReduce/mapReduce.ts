@@ -16,10 +16,7 @@ import { GeneratedText } from './generatedText.js';
 
 const defaultMegabytes = 500;
 const rounds = 3;
-/**
- * The required speedup from a second worker. It is lower for small inputs, where startup time
- * dominates.
- */
+/** The required speedup from a second worker. Lower for small inputs, where startup dominates. */
 const speedUpMin = (megabytes: number): number => (megabytes < 2_000 ? 1.5 : 1.7);
 
 /** Prints the table, and returns whether every target was met. Throws if the counts differ. */

@@ -109,9 +109,7 @@ export class PeakMemoryMonitor {
     this.#timer = setInterval(() => this.#sample(), sampleIntervalMs);
   }
 
-  /**
-   * Stops sampling. Returns the peak of the process and the highest peak of its children, in bytes.
-   */
+  /** Stops sampling. Returns the peak of the process and the highest peak of its children. */
   stop(): { readonly processBytes: number; readonly childBytes: number } {
     clearInterval(this.#timer);
     const processBytes = this.#peakBytes.get(this.#pid) ?? 0;

@@ -1,7 +1,4 @@
-/**
- * Plots the peak memory of workers against the input size, as an SVG that follows the viewer's
- * colour scheme.
- */
+/** Plots workers' peak memory against input size, as an SVG in the viewer's colour scheme. */
 import { type PlotTheme, themes } from '../plotTheme.js';
 
 export interface MemoryPoint {
@@ -25,9 +22,7 @@ const memoryMax = 300;
 const memoryMarks = [0, 100, 200, 300];
 const labelHeight = 20;
 
-/**
- * Returns a self-contained SVG. The input sizes of the first series become the ticks of the x axis.
- */
+/** Returns a self-contained SVG. The first series' input sizes become the ticks of the x axis. */
 export function plotMemory(series: readonly MemorySeries[], limitMb: number): string {
   const sizes = series[0]!.points.map(({ megabytes }) => megabytes);
   const x = logScale(sizes[0]!, sizes.at(-1)!);

@@ -1,7 +1,4 @@
-/**
- * Baseline word count in one process, which streams a file and counts in a Map. Usage: `node
- * dist/bench/mapReduce/wordCountPlain.js FILE`.
- */
+/** Baseline word count in one process: streams the file in its argument, and counts in a Map. */
 import { createReadStream } from 'node:fs';
 import process from 'node:process';
 import { createInterface } from 'node:readline';

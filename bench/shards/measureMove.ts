@@ -1,6 +1,4 @@
-/**
- * Measures the speed of moving 100,000 keys between groups, and its effect on concurrent writes.
- */
+/** Measures the speed of moving 100,000 keys between groups, and its effect on other writes. */
 import { sleep } from '../../cli/polling.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
 import type { Load } from '../cluster/load.js';
@@ -25,10 +23,7 @@ const movingSlots = { first: 0, last: stationarySlots.first - 1 };
 const outstanding = 16;
 const baselineMs = 1_000;
 
-/**
- * Regression thresholds. Both are relative to the time that writing the keys took in the same run,
- * so they depend little on the speed of the machine.
- */
+/** Regression thresholds, relative to the time to write the keys, so that they fit any machine. */
 const thresholds = { speedupMin: 1.8, unavailablePercentMax: 5 };
 
 /** Number of timed moves after the first, and also of moves that are probed for unavailability. */
@@ -98,10 +93,7 @@ async function timeMove(
   };
 }
 
-/**
- * Returns the longest time that a moving key was unavailable, minus its longest wait before the
- * move, in ms.
- */
+/** Returns the longest unavailability of a moving key, less its longest earlier wait, in ms. */
 async function measureUnavailability(
   port: number,
   keys: readonly string[],
@@ -181,10 +173,7 @@ async function writeKeys(port: number, keys: readonly string[]): Promise<number>
 
 const probeIntervalMs = 10;
 
-/**
- * Probes availability: writes some keys at a low rate, and tracks the longest time between two
- * responses.
- */
+/** Writes some keys at a low rate, and tracks the longest time between two responses. */
 export class AvailabilityProbe {
   readonly #loops: readonly Promise<void>[];
   #longestMs = 0;
@@ -195,10 +184,7 @@ export class AvailabilityProbe {
     this.#loops = keys.map((key) => this.#probe(port, key));
   }
 
-  /**
-   * Returns the longest time between two responses since the previous call, including the probe
-   * interval.
-   */
+  /** Returns the longest time between two responses since the last call, sleep included. */
   takeLongestMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;

@@ -1,6 +1,4 @@
-/**
- * Helpers for benchmarks of sharded clusters: query the groups, move slots, and find keys by slot.
- */
+/** Helpers for sharded clusters: query the groups, move slots, and find keys by slot. */
 
 import { waitFor } from '../../cli/polling.js';
 import type { ShardGroupReport, ShardsReport } from '../../services/kv/hosting/shardsReport.js';
@@ -16,10 +14,7 @@ import type { RaftchartCluster } from '../harness/raftchartCluster.js';
 
 const settleTimeoutMs = 60_000;
 
-/**
- * Waits until every group owns its planned slots and the leaders are spread over the processes, and
- * returns the groups.
- */
+/** Returns the groups once each owns its planned slots and leaders are spread over processes. */
 export function settledGroups(cluster: RaftchartCluster): Promise<readonly ShardGroupReport[]> {
   const { clientPorts, groups: groupCount } = cluster;
   return waitFor('slots and leaders to settle', settleTimeoutMs, async () => {
@@ -49,10 +44,7 @@ export function leaderPort(
   return clientPorts[serverIndexOf(leaderId!)]!;
 }
 
-/**
- * Does the untimed setup of a move. The returned function performs the move and resolves with its
- * duration in ms.
- */
+/** Does a move's untimed setup. The returned function performs the move and times it, in ms. */
 export async function prepareMove(
   cluster: RaftchartCluster,
   move: Omit<Extract<ShardsEvent, { type: 'move' }>, 'type'>,

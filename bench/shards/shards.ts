@@ -1,7 +1,4 @@
-/**
- * Benchmarks sharding: the throughput of several groups, the cost of moving slots, and the size of
- * a rebalance.
- */
+/** Benchmarks sharding: throughput of several groups, cost of a move, and size of a rebalance. */
 import { slotCount } from '../../services/kv/store/keySlot.js';
 import { subtractRange } from '../../services/shardable/shardRanges.js';
 import { withCluster } from '../harness/processCluster.js';
@@ -32,10 +29,7 @@ export async function run(print: (line: string) => void): Promise<boolean> {
 
 const movedSlotsMax = Math.ceil(slotCount / 3);
 
-/**
- * Removes the third group and adds it again, and counts the slots that move. Returns a line if too
- * many do.
- */
+/** Removes the third group and adds it again. Returns a line if too many slots move. */
 async function measureJoin(
   cluster: RaftchartCluster,
   print: (line: string) => void,

@@ -1,6 +1,4 @@
-/**
- * Compares the write throughput of three groups with that of one group, on three processes each.
- */
+/** Compares the write throughput of three groups with that of one, on three processes each. */
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import type { Load, LoadResult } from '../cluster/load.js';
@@ -85,10 +83,7 @@ function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[]
   });
 }
 
-/**
- * Opens a load on each group's leader, as a cluster-aware client would. The loads divide
- * `outstanding` evenly.
- */
+/** Divides `outstanding` evenly among the groups' leaders, as a cluster-aware client would. */
 async function openGroupLoad(
   cluster: RaftchartCluster,
   groups: readonly ShardGroupReport[],

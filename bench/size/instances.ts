@@ -127,10 +127,7 @@ async function timeOperations(count: number, operation: (index: number) => Promi
   return { ms, averageMs: ms / count };
 }
 
-/**
- * Returns the memory that an open view retains after 1 % of the instances change, as a share of all
- * instances.
- */
+/** Returns an open view's memory after 1 % of the instances change, as a share of all of them. */
 function measureViewShare(instances: Instances, count: number): number {
   const bytesBeforeRestore = liveBytes();
   const restored = replicate({ turnstile })('copy') as unknown as Instances;

@@ -16,7 +16,6 @@ import { spawnNode } from '../harness/processes.js';
 import { firstTimeWhen, parseReports, type ServerReport } from './serverReports.js';
 
 const serverPath = fileURLToPath(new URL('./reportingServerMain.js', import.meta.url));
-/** Timeout for every wait. */
 const waitTimeoutMs = 120_000;
 
 export class MonitoredServer {
@@ -124,10 +123,7 @@ export async function findLeader(servers: readonly MonitoredServer[]): Promise<M
   return servers.find(({ options }) => options.id === id)!;
 }
 
-/**
- * Creates `count` servers of one cluster, named s1, s2..., with free ports and folders under
- * `folder`.
- */
+/** Creates the servers s1, s2... of one cluster, with free ports and folders under `folder`. */
 export async function createMonitoredServers(
   folder: string,
   count: number,

@@ -91,10 +91,7 @@ async function measureRestart(server: MonitoredServer, entries: number): Promise
   };
 }
 
-/**
- * Waits until the server leads and has applied its whole log of at least `entries`. Returns the
- * time of that report.
- */
+/** Returns when the server led and had applied its whole log, of at least `entries` entries. */
 function waitUntilApplied(server: MonitoredServer, entries: number): Promise<number> {
   return server.waitForReport('all entries to be applied', (reports) =>
     firstTimeWhen(
@@ -110,10 +107,7 @@ const writesInFlight = 256;
 const encoder = new TextEncoder();
 const encodedValue = encoder.encode(benchValue);
 
-/**
- * Appends `count` SETs of distinct keys to the log in `folder`, directly through the log store and
- * in the bootstrap term.
- */
+/** Appends `count` SETs of distinct keys directly to a log store, in the bootstrap term. */
 async function fillLog(folder: string, count: number): Promise<void> {
   const store = walStore({ disk: nodeDisk(folder) });
   const term = await new Promise<number>((resolve, reject) => {

@@ -8,7 +8,6 @@ import { percentile } from '../percentile.js';
 /** Interval at which a server samples its event-loop delay. */
 export const samplePeriodMs = 5;
 
-/** One sample of the event-loop delay. */
 export interface LoopSample {
   readonly atMs: number;
   readonly delayMs: number;
@@ -42,10 +41,7 @@ export function parseReports(text: string): ServerReport[] {
 export interface LoopDelays {
   readonly p99: number;
   readonly longest: number;
-  /**
-   * The longest delay, with each capped by the CPU time used. This excludes time in which the
-   * process was descheduled.
-   */
+  /** The longest delay, capped by the CPU time used, to exclude time spent descheduled. */
   readonly longestOnCpu: number;
 }
 
@@ -85,10 +81,7 @@ export function peakMemoryWithin(
   return Math.max(0, ...inRange.map(({ rssBytes }) => rssBytes));
 }
 
-/**
- * Returns when a follower first applied the commit index that its leader had last reported, if
- * ever.
- */
+/** Returns when a follower first applied its leader's last reported commit index, if ever. */
 export function caughtUpMs(
   follower: readonly ServerReport[],
   leader: readonly ServerReport[],

@@ -207,10 +207,7 @@ export class JoinTrial {
     return this.#printPauses(print, [this.#leader, this.#follower], during);
   }
 
-  /**
-   * Makes all servers take a snapshot under load. Prints the results, and returns the missed
-   * targets.
-   */
+  /** Makes all servers take a snapshot under load. Prints results, and returns missed targets. */
   async snapshot(print: Print): Promise<string[]> {
     const baseline = await this.#writer.writeDuring(sleep(baselineMs));
     const startMs = epochMs();
@@ -239,10 +236,7 @@ export class JoinTrial {
     return this.#printPauses(print, this.#servers, during);
   }
 
-  /**
-   * Starts the joining server and injects the fault. Returns when it caught up, in ms since the
-   * Unix epoch.
-   */
+  /** Starts the joiner and injects the fault. Returns when it caught up, as Unix time in ms. */
   async #startJoiner(): Promise<number> {
     const joiner = this.#joiner;
     joiner.start();

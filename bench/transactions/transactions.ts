@@ -236,10 +236,7 @@ const contendingClients = 16;
 const hotKeyCount = 4;
 const contentionMs = 5_000;
 
-/**
- * Checks that no client starves when many transactions contend for a few keys. Returns a line if
- * one does.
- */
+/** Returns a line if a client starves while many transactions contend for a few keys. */
 async function measureContention(
   ports: readonly number[],
   keys: readonly string[],

@@ -6,9 +6,7 @@ import type { Schedule } from '../../sim/schedule.js';
 const quietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
-/**
- * Allowed fsyncs on slow disks. An election and its first commit take about ten, and may repeat.
- */
+/** Allowed fsyncs on slow disks. An election and its first commit take about ten per attempt. */
 const syncsMax = 50;
 /** Duration of a permanent fault, longer than any quiet period, in ms. */
 export const lastingMs = 40_000;

@@ -191,9 +191,7 @@ class ElectionSightings implements Watch {
   /** The candidates of each term. */
   readonly #candidates = new Map<number, Set<ServerId>>();
   #newestLeaderTerm = 0;
-  /**
-   * The term of the last stale leader that was counted, so that it is not counted at every step.
-   */
+  /** The term of the last stale leader that was counted, so that it is counted only once. */
   #deposedTerm = 0;
 
   step(server: ServerId, step: ServerStep): undefined {

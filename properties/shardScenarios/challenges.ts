@@ -1,6 +1,4 @@
-/**
- * The challenge tests of the MIT labs: moved data is deleted, and failed groups block no others.
- */
+/** The MIT labs' challenge tests: moved data is deleted, and failed groups block no others. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys, slotOf } from './lab/evenKeys.js';

@@ -243,10 +243,7 @@ function checkEven({ groups, ranges }: ShardConfiguration): void {
   assertThat(isContiguous, 'a shard has no owner, or two');
 }
 
-/**
- * Asserts that a change moves shards only to joining groups or from leaving ones. Returns the
- * number of moved shards.
- */
+/** Asserts that shards move only to joining groups or from leaving ones. Returns how many do. */
 function checkMinimalTransfer(
   lab: ShardLab,
   controller: LabController,

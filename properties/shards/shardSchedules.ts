@@ -1,6 +1,4 @@
-/**
- * Generates random schedules with shard moves, client load, faults and partitions between groups.
- */
+/** Generates random schedules with shard moves, load, faults and partitions between groups. */
 import * as fc from 'fast-check';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import type { FaultKind } from '../../sim/faults/fault.js';

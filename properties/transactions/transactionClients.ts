@@ -1,7 +1,4 @@
-/**
- * Simulated clients that coordinate their own transactions and may crash midway. Records the
- * history that they observe.
- */
+/** Simulated clients that coordinate their transactions, may crash, and record their history. */
 import type { ShardObjection } from '../../services/shardable/shardable.js';
 import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import type { SendCommand } from '../../services/transactions/coordinator.js';

@@ -27,12 +27,10 @@ export function textEntry(
   return { ...proposal(kind, encodeUtf8(text)), index, term, stampMs: 0 };
 }
 
-/** A write of entries. */
 export function entriesWrite(number: number, newEntries: readonly Entry[]): Write {
   return { number, currentTerm: 0, votedFor: undefined, isVote: false, entries: newEntries };
 }
 
-/** A write of term and vote. */
 export function voteWrite(
   number: number,
   currentTerm: number,
@@ -41,7 +39,6 @@ export function voteWrite(
   return { number, currentTerm, votedFor, isVote: true, entries: [] };
 }
 
-/** Opens a store and returns its recovered state. */
 export function openStore(store: LogStore): Promise<Recovered> {
   return resultOf((done) => store.open(done));
 }

@@ -35,7 +35,6 @@ export async function eventually(condition: () => boolean, expectation: string):
   }
 }
 
-/** Sleeps for 1 ms. */
 export function sleepOneMs(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 1));
 }
@@ -85,7 +84,6 @@ export function heartbeat(from: ServerId, term: number): AppendEntriesRequest {
   return { type: 'AppendEntriesRequest', from, atMs: 0, term, entries: [], ...positions };
 }
 
-/** A request without a session. */
 export function sessionlessRequest(
   kind: ForwardRequest['kind'],
   bytes = new Uint8Array(0),

@@ -64,10 +64,7 @@ async function append(client: Redis, key: string, text: string): Promise<AppendO
   }
 }
 
-/**
- * An error reply means that the command was not executed. Any other error leaves the outcome
- * unknown.
- */
+/** An error reply means that the command was not executed. Other errors leave that unknown. */
 export function outcomeTypeOf(error: unknown): 'notDone' | 'unknown' {
   return error instanceof ReplyError ? 'notDone' : 'unknown';
 }

@@ -12,8 +12,7 @@ export class EtcdClient {
     try {
       await new Promise((resolve, reject) => {
         session.once('remoteSettings', resolve);
-        // This listener stays registered to swallow later session errors, which also fail the
-        // calls.
+        // This listener stays, to swallow later session errors, which also fail the calls.
         session.on('error', reject);
         session.once('close', () => reject(new Error(`port ${port} closed the connection`)));
       });

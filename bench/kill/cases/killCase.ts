@@ -1,6 +1,4 @@
-/**
- * Defines a case: an adverse condition under which the leaders of raftchart and etcd are killed.
- */
+/** Defines a case: an adverse condition under which raftchart's and etcd's leaders are killed. */
 import type { EtcdOptions } from '../../harness/etcdCluster.js';
 import type { ProcessCluster } from '../../harness/processCluster.js';
 
@@ -9,7 +7,6 @@ export interface KillCase {
   readonly description: string;
   /** A module that Node preloads in each raftchart server. */
   readonly preload?: URL;
-  /** Starts the background load. */
   readonly startBackground?: (context: BackgroundContext) => Promise<BackgroundLoad>;
   /** Returns how to run etcd under the same condition, as far as possible. */
   readonly etcd: () => EtcdSetup;
@@ -31,10 +28,7 @@ export interface BackgroundContext {
 
 /** Sends requests to one server of raftchart or etcd. */
 export interface SystemClient {
-  /**
-   * Writes once through the server at `port`. Rejects if the write failed or its outcome is
-   * unknown.
-   */
+  /** Writes once through the server at `port`. Rejects on failure or an unknown outcome. */
   set(port: number, key: string, value: string): Promise<void>;
   /** Requests each of `keys` from the server at `port`, and never reads the responses. */
   openSlowReader(port: number, keys: readonly string[]): Promise<{ close(): void }>;

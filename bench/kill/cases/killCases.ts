@@ -1,6 +1,4 @@
-/**
- * The adverse conditions of the kill test, by command-line name, and their simple background loads.
- */
+/** The kill test's adverse conditions by command-line name, and their simple background loads. */
 
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';

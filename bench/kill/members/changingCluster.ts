@@ -1,6 +1,4 @@
-/**
- * A raftchart cluster whose membership changes. Each server is started as a user would start it.
- */
+/** A raftchart cluster whose membership changes. Servers are started as a user would do it. */
 import { join } from 'node:path';
 import { fetchStatus } from '../../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../../cli/freePorts.js';
@@ -101,8 +99,7 @@ export class ChangingCluster extends ProcessCluster {
 
   /** Resolves when a removed server has exited on its own, with exit code 0. Rejects otherwise. */
   async waitForExit(server: ServerIndex): Promise<void> {
-    // A restart in progress adds the server to the set again; it learns of its removal after the
-    // restart.
+    // A restart in progress adds the server to the set again, and then it learns of its removal.
     this.#running.delete(server);
     await this.#lastRestart;
     this.#running.delete(server);
@@ -131,9 +128,7 @@ export class ChangingCluster extends ProcessCluster {
     return spawnRaftchart(args, join(this.#folder, `${id}.log`));
   }
 
-  /**
-   * A joining server exits if it reaches no member, which the kills can cause, so it is restarted.
-   */
+  /** Restarts a joining server that exits because the kills left it no member to reach. */
   async #waitUntilListening(server: ServerIndex): Promise<void> {
     await waitFor(`${serverIdOf(server)} listening`, processTimeoutMs, () => {
       if (this.processOf(server)?.isRunning === false) this.start(server);

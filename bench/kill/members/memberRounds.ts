@@ -1,6 +1,4 @@
-/**
- * Reports how each membership change affected clients, and checks the gaps against their limits.
- */
+/** Reports how each membership change affected clients, and checks the gaps against limits. */
 import { tableLines } from '../../table.js';
 import { gapMs, longestGap } from '../gaps.js';
 
@@ -22,16 +20,12 @@ export interface MemberRound {
   readonly stallMs: number;
 }
 
-/**
- * Gap limits for changes without kills, by the role of the removed server, after subtracting
- * machine noise.
- */
+/** Gap limits above machine noise for changes without kills, by the removed server's role. */
 export const gapMsMax = { leader: 500, follower: 100 } as const;
 
 /** Machine noise during a change may reach this multiple of the longest gap before any change. */
 const noiseFactor = 3;
 
-/** Formats a completed change. */
 export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]): string {
   const { command, memberCount, removedLeader, beganMs, endedMs, errors, stallMs } = round;
   return [

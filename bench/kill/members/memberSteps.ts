@@ -22,9 +22,7 @@ export const stepsPerCycle = cycle.length;
 
 const joiningCounts: Readonly<Record<StepKind, number>> = { replace: 1, remove: 0, add: 2 };
 
-/**
- * Returns the step with this index, from 0. Removals alternate between the leader and a follower.
- */
+/** Returns step `index`, counted from 0. Removals alternate between the leader and a follower. */
 export function memberStep(index: number): MemberStep {
   const kindOf = (i: number): StepKind => cycle[i % cycle.length]!;
   const kind = kindOf(index);

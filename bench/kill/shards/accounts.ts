@@ -1,7 +1,4 @@
-/**
- * The bank workload: transactions transfer money between accounts in all groups, and every read of
- * all accounts must find the same total.
- */
+/** The bank workload: transfers between accounts in all groups must never change the total. */
 import type { Redis } from 'ioredis';
 import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/random.js';
@@ -42,7 +39,6 @@ export class Accounts {
     await Promise.all(this.#loops);
   }
 
-  /** A one-line count of the transfers and reads. */
   get summary(): string {
     return (
       `${this.#transferCount} transfers between accounts, ` +

@@ -1,6 +1,4 @@
-/**
- * Scenario that moves slots between groups continuously, under load and while processes are killed.
- */
+/** Scenario that keeps moving slots between groups, under load and while processes are killed. */
 import { mkdirSync } from 'node:fs';
 import { waitFor } from '../../../cli/polling.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
@@ -117,10 +115,7 @@ async function pickMove(cluster: RaftchartCluster, seed: number, moveIndex: numb
   return { first, last, group: candidates[random(2) % candidates.length]! };
 }
 
-/**
- * Returns the groups to which the plan does not assign `slot`, according to the first server that
- * responds.
- */
+/** Returns the groups not planned to own `slot`, according to the first server that responds. */
 async function groupsWithout(
   cluster: RaftchartCluster,
   slot: number,

@@ -98,7 +98,6 @@ export interface CounterClientOptions {
   readonly seed: number;
   /** Delay between a response and the client's next request. */
   readonly pauseMs: number;
-  /** Called for each acknowledged increment. */
   readonly onAcknowledged: () => void;
 }
 
@@ -130,7 +129,6 @@ export class CounterClients {
     }
   }
 
-  /** Increments counters until a request fails. */
   async #incrementUntilError(
     client: number,
     connection: number,

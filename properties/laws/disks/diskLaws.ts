@@ -1,7 +1,4 @@
-/**
- * The durability invariants: state is durable before another server relies on it, and survives a
- * restart.
- */
+/** The durability invariants: state is durable before others rely on it, and survives restarts. */
 import type { Law } from '../../../sim/law.js';
 import { durableCommits } from './durableCommits.js';
 import { durableVotes } from './durableVotes.js';

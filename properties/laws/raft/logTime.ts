@@ -1,7 +1,4 @@
-/**
- * Log time never decreases, whatever the leaders' wall clocks say. It is the only clock that state
- * machines see.
- */
+/** Log time, the only clock of state machines, never decreases, whatever wall clocks say. */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Law } from '../../../sim/law.js';
 

@@ -1,6 +1,4 @@
-/**
- * A server's term only grows (§5.1). A restart may lose a term only if the server did not lead it.
- */
+/** A server's term only grows (§5.1). A restart may lose only a term that it did not lead. */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law } from '../../../sim/law.js';
 

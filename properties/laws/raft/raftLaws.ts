@@ -1,6 +1,4 @@
-/**
- * The protocol invariants: the five of Figure 3, and further ones that every server must satisfy.
- */
+/** The protocol invariants: the five of Figure 3, and others that every server must satisfy. */
 import type { Law } from '../../../sim/law.js';
 import { unreachableLines } from '../../search/unreachable.js';
 import { chunksInOrder } from './chunksInOrder.js';

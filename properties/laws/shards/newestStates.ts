@@ -20,7 +20,6 @@ export class NewestStates {
     return status !== previous?.status;
   }
 
-  /** The newest status of each group. */
   get all(): readonly (readonly [group: string, status: ShardStatus])[] {
     return [...this.#groups].map(([group, { status }]) => [group, status]);
   }

@@ -1,7 +1,4 @@
-/**
- * Safety of shard moves: no shard is served twice or lost. The check uses the newest state of each
- * group, from its server with the highest applied index.
- */
+/** Safety of shard moves: in the groups' newest states, no shard is served twice or lost. */
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 import { NewestStates } from './newestStates.js';
 import type { ShardView } from './shardView.js';

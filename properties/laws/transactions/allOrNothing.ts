@@ -1,7 +1,4 @@
-/**
- * Atomicity of cross-group transactions. It is checked on the newest state of each group, once no
- * transaction is in flight.
- */
+/** Atomicity of cross-group transactions, checked on the newest states once none is in flight. */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 

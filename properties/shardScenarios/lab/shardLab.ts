@@ -46,9 +46,7 @@ function* broadcastPlans(
 }
 
 const servers = 3;
-/**
- * A network location beside no server, so that partitioning a server affects no client or group.
- */
+/** A network location beside no server, so that cutting off a server spares clients and groups. */
 const besideNoServer = servers;
 /** The random stream from which each cluster's seed is drawn. */
 const clusterPurpose = 110;

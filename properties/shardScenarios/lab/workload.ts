@@ -7,10 +7,7 @@ import type { ShardLab } from './shardLab.js';
 
 /** Pending requests must complete within this time after the workload stops, in ms. */
 const settledWithinMs = 20_000;
-/**
- * The maximum pause between a clerk's calls, in ms per clerk. It grows with the number of clerks,
- * which keeps the cost of a simulated second constant.
- */
+/** Maximum pause between calls, in ms per clerk. Scaling keeps the total request rate constant. */
 const pauseMsPerClerk = 10;
 
 export interface WorkloadOptions {
