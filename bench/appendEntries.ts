@@ -19,10 +19,8 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   const costMicros = median(Array.from({ length: rounds }, measure));
   const isMet = costMicros < targetMicros;
   print('One AppendEntries of one entry, follower, machine and stepper');
-  print(
-    `  ${costMicros.toFixed(2)} µs of processor time; ` +
-      `below ${targetMicros}: ${isMet ? 'met' : 'MISSED'}`,
-  );
+  const verdict = isMet ? 'met' : 'MISSED';
+  print(`  ${costMicros.toFixed(2)} µs of processor time; below ${targetMicros}: ${verdict}`);
   return isMet;
 }
 

@@ -6,15 +6,14 @@ const ticksPerSecond = 100;
 
 /** Returns the total CPU time (user and system, all threads) of these processes, in seconds. */
 export function processCpuSeconds(pids: readonly number[]): number {
-  return pids.reduce(
-    (sum, pid) => sum + parseCpuSeconds(readFileSync(`/proc/${pid}/stat`, 'utf8')),
-    0,
-  );
+  const secondsOf = (pid: number) => parseCpuSeconds(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+  return pids.reduce((sum, pid) => sum + secondsOf(pid), 0);
 }
 
 /** Parses user plus system time from /proc/<pid>/stat, whose name field may hold any character. */
 export function parseCpuSeconds(stat: string): number {
-  const fields = fieldsAfterName(stat);
+  // The fields after the name start with field 3, the state.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }
 
@@ -33,9 +32,4 @@ export function machineCpuSeconds(): number {
 export function residentBytes(pid: number): number {
   const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
   return Number(line?.[1]) * 1024;
-}
-
-/** Returns the fields after the process name, starting with field 3 (the state). */
-function fieldsAfterName(stat: string): string[] {
-  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }

@@ -7,7 +7,7 @@ import { checkLinearizable } from '../sim/linearizability/checkLinearizable.js';
 import { kv } from '../sim/linearizability/kv.js';
 import { type KvHistoryOptions, kvHistory } from '../sim/linearizability/kvHistory.js';
 import { median } from './percentile.js';
-import { formatNumber, tableLines } from './table.js';
+import { formatNumber, type Print, tableLines } from './table.js';
 
 const rounds = 3;
 const seeds = [1, 2, 3, 4, 5];
@@ -31,7 +31,7 @@ const historyCases: readonly HistoryCase[] = [
 ];
 
 /** Prints the table, and returns whether the target was met. */
-export async function run(print: (line: string) => void): Promise<boolean> {
+export async function run(print: Print): Promise<boolean> {
   print(
     'Linearizability: 50 clients, 1,700 operations on a key-value store; CPU ms per ' +
       `history, for ${seeds.length} histories, each the median of ${rounds} rounds`,

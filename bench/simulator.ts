@@ -3,11 +3,13 @@
  * all invariant checks enabled. An event is a message, timer or disk completion delivered to a
  * server.
  */
+
 import { fromReducer } from '../actors/applying/fromReducer.js';
 import { raftLaws } from '../properties/laws/raft/raftLaws.js';
 import type { LoadItem, Schedule } from '../sim/schedule.js';
 import { simulate } from '../sim/simulation.js';
 import { median } from './percentile.js';
+import type { Print } from './table.js';
 
 const rounds = 5;
 const durationMs = 60_000;
@@ -21,7 +23,7 @@ const sumStateMachine = fromReducer({
 });
 
 /** Prints the table, and returns whether the target was met. */
-export async function run(print: (line: string) => void): Promise<boolean> {
+export async function run(print: Print): Promise<boolean> {
   const load: LoadItem<number>[] = [];
   for (let atMs = 600; atMs < durationMs; atMs += 1_000 / requestsPerSecond) {
     load.push({ at: atMs, client: load.length % 5, command: load.length });
@@ -61,11 +63,7 @@ function measure(schedule: Schedule<number>): SimulatorSpeed {
   return { eventsPerSecond: result.events / seconds, timesRealTime: durationMs / 1_000 / seconds };
 }
 
-function report(
-  print: (line: string) => void,
-  label: string,
-  speeds: readonly SimulatorSpeed[],
-): void {
+function report(print: Print, label: string, speeds: readonly SimulatorSpeed[]): void {
   const rate = Math.round(median(speeds.map((speed) => speed.eventsPerSecond)));
   const times = Math.round(median(speeds.map((speed) => speed.timesRealTime)));
   print(`  ${label}: ${rate.toLocaleString('en')} events per CPU second, ${times} times real time`);

@@ -1,5 +1,8 @@
 /** Formats text tables, with text aligned left and numbers aligned right. */
 
+/** Prints one line of output. */
+export type Print = (line: string) => void;
+
 /** Returns the lines of a table. Every row must have as many cells as `header`. */
 export function tableLines(
   header: readonly string[],

@@ -37,12 +37,8 @@ export interface ExploreModelOptions {
   readonly limit: number;
 }
 
-export function exploreModel({
-  model,
-  events,
-  abstract,
-  limit,
-}: ExploreModelOptions): ExploredPaths {
+export function exploreModel(options: ExploreModelOptions): ExploredPaths {
+  const { model, events, abstract, limit } = options;
   const stateKey = ({ snapshot, clock }: ModelState) =>
     [abstract(snapshot), historyText(snapshot), ...clock.timers.map(({ event }) => event.type)]
       .filter((part) => part !== '')
@@ -120,9 +116,8 @@ function repeatUntilNewState(
     if (first === undefined || waiting.length === 0 || last.snapshot.status !== 'active') {
       return undefined;
     }
-    const [next] = appendStep([], { ...last, clock: clockBeforeNextTimer(last.clock) }, move) as [
-      PathStep,
-    ];
+    const waited = { ...last, clock: clockBeforeNextTimer(last.clock) };
+    const next = appendStep([], waited, move)[0]!;
     if (next.clock.nowMs <= last.clock.nowMs) return undefined;
     if (!waiting.some((timer) => next.clock.timers.includes(timer))) return undefined;
     longer.push(next);
@@ -131,11 +126,7 @@ function repeatUntilNewState(
   return undefined;
 }
 
-function appendStep(
-  steps: readonly PathStep[],
-  initial: ModelState,
-  move: Move,
-): readonly PathStep[] {
+function appendStep(steps: readonly PathStep[], initial: ModelState, move: Move): PathStep[] {
   const before = steps.at(-1) ?? initial;
   const event = move.eventAt(before);
   try {

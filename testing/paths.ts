@@ -80,9 +80,9 @@ export function selectPaths<M extends AnyStateMachine>(
 /** Keeps each path that takes a transition which no earlier path takes. */
 function pathsCoveringTransitions(candidates: readonly ModelPath[]): readonly ModelPath[] {
   const taken = new Set<string>();
-  return candidates.filter(({ initial: begin, steps }) => {
+  return candidates.filter(({ initial, steps }) => {
     const before = taken.size;
-    for (const { lines } of [begin, ...steps])
+    for (const { lines } of [initial, ...steps])
       for (const transition of lines) taken.add(transition);
     return taken.size > before;
   });
@@ -119,8 +119,8 @@ export class PathFailed extends Error {
   }
 }
 
-function describePath({ initial: begin, steps }: ModelPath): string {
-  const { value } = (steps.at(-1) ?? begin).snapshot;
+function describePath({ initial, steps }: ModelPath): string {
+  const { value } = (steps.at(-1) ?? initial).snapshot;
   const finalState = typeof value === 'string' ? value : JSON.stringify(value);
   return steps.length === 0
     ? finalState

@@ -57,14 +57,14 @@ export async function testPaths<
   const E extends readonly EventFromLogic<M>[],
 >(machine: M, options: TestPathsOptions<NoInfer<M>, E>): Promise<Coverage> {
   const model = new MachineModel(machine, options);
-  const { paths: ways, states, isTruncated: isCut } = selectPaths(model, options);
-  assertInvariant(ways, (snapshot) => options.invariant?.(snapshot as never) !== false);
+  const { paths, states, isTruncated } = selectPaths(model, options);
+  assertInvariant(paths, (snapshot) => options.invariant?.(snapshot as never) !== false);
   const counter = new CoverageCounter(model.lines);
-  for (const path of ways) {
+  for (const path of paths) {
     await replayPath(path, (await options.sut()) as unknown as Sut<AnyStateMachine>);
     counter.add([path.initial, ...path.steps]);
   }
-  const coverage = counter.result(states, !isCut);
+  const coverage = counter.result(states, !isTruncated);
   assertCoverage(coverage, options.unreachable ?? {});
   return coverage;
 }
@@ -86,8 +86,8 @@ function assertInvariant(
   paths: readonly ModelPath[],
   invariant: (snapshot: unknown) => boolean,
 ): void {
-  for (const { initial: begin, steps } of paths) {
-    [begin, ...steps].forEach(({ snapshot }, index) => {
+  for (const { initial, steps } of paths) {
+    [initial, ...steps].forEach(({ snapshot }, index) => {
       if (invariant(snapshot)) return;
       const events = eventsText(steps.slice(0, index).map(({ event }) => event));
       const when = index === 0 ? 'at the beginning' : `after ${events}`;

@@ -6,10 +6,7 @@
 import { register } from 'node:module';
 import { performance } from 'node:perf_hooks';
 import process from 'node:process';
-import type {
-  MutantSearchOptions,
-  MutantSearchResult,
-} from '../properties/mutants/mutantSearch.js';
+import type { MutantSearchOptions } from '../properties/mutants/mutantSearch.js';
 
 /** The request that the parent sends to a mutant's process. */
 export interface MutantSearchRequest {
@@ -19,11 +16,7 @@ export interface MutantSearchRequest {
   readonly search: Omit<MutantSearchOptions, 'nowMs'>;
 }
 
-async function handleRequest({
-  id,
-  sources,
-  search,
-}: MutantSearchRequest): Promise<MutantSearchResult> {
+async function handleRequest({ id, sources, search }: MutantSearchRequest) {
   register('../properties/mutants/nodeMutantLoad.js', import.meta.url, { data: sources });
   const { allMutants } = await import('../properties/mutants/allMutants.js');
   const { searchMutant } = await import('../properties/mutants/mutantSearch.js');

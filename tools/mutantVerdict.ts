@@ -88,10 +88,8 @@ export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
 
 async function searchVerdict(mutant: Mutant, limits: SearchLimits): Promise<MutantVerdict> {
   const request = { id: mutant.id, sources: mutantSources(mutant), search: limits };
-  const result = await searchInChildProcess(
-    request,
-    limits.seeds.length * limits.msMax + shrinkTimeMs,
-  );
+  const timeoutMs = limits.seeds.length * limits.msMax + shrinkTimeMs;
+  const result = await searchInChildProcess(request, timeoutMs);
   if (typeof result === 'string') return { by: undefined, why: result };
   const { catches, pinned } = result;
   const found = catches.filter((item) => item !== undefined);
@@ -123,11 +121,8 @@ function summarizeCatches(
 }
 
 /** Replays the case without the mutant. If it fails there too, returns a verdict of survival. */
-function checkBaseline(
-  { searchSpace: ground = singleClusterSpace }: Mutant,
-  found: Found,
-): MutantVerdict | undefined {
-  const [violation] = ground.play(found.case).violations;
+function checkBaseline(mutant: Mutant, found: Found): MutantVerdict | undefined {
+  const [violation] = (mutant.searchSpace ?? singleClusterSpace).play(found.case).violations;
   if (violation === undefined) return undefined;
   return { by: undefined, why: `${violation.law} is violated without the mutant too` };
 }

@@ -39,19 +39,12 @@ function simulateTransaction(): readonly TimelineEvent[] {
   const events: TimelineEvent[] = [];
   const applied = new Set<string>();
   const steps = ['0', '3', '6'].map((key) => ({ type: 'append', key, value: '1.0' }) as const);
+  const move = (first: number, last: number, to: string) => {
+    return { at: 500, client: 8, group: 'main', command: moveCommand({ first, last, to }) };
+  };
   const load = [
-    {
-      at: 500,
-      client: 8,
-      group: 'main',
-      command: moveCommand({ first: 3, last: 5, to: 'main/2' }),
-    },
-    {
-      at: 500,
-      client: 8,
-      group: 'main',
-      command: moveCommand({ first: 6, last: 7, to: 'main/3' }),
-    },
+    move(3, 5, 'main/2'),
+    move(6, 7, 'main/3'),
     { at: 700, client: 2, command: { steps: allReads } },
     { at: 1_000, client: 1, command: { steps, diesAfter } },
   ];
@@ -68,11 +61,8 @@ function simulateTransaction(): readonly TimelineEvent[] {
         const isFirst = !applied.has(`${group} ${entry.index}`);
         applied.add(`${group} ${entry.index}`);
         if (transactionCommand !== undefined && transactionCommand.order !== 'run' && isFirst) {
-          record({
-            group,
-            label: transactionCommand.order,
-            response: responseText(codec!.readAnswer(result)!),
-          });
+          const response = responseText(codec!.readAnswer(result)!);
+          record({ group, label: transactionCommand.order, response });
         }
         return result;
       },
@@ -108,6 +98,7 @@ const laneHeight = 62;
 
 const title =
   'A transaction whose coordinator dies, and then the leader that would have recovered it';
+const legend = 'Thick lines: locked slots, which no other command can read or write.';
 const notes = [
   'The client coordinates: main locks its slots and stores the transaction record, then ' +
     'main/2 locks.',
@@ -135,12 +126,7 @@ export function transactionPicture(): string {
     `<style>${svgStyle()}</style>`,
     `<rect class="paper" width="${width}" height="${height}" rx="8"/>`,
     svgText('title', 14, 30, 'One transaction, three groups, two crashes'),
-    svgText(
-      'sentence',
-      14,
-      50,
-      'Thick lines: locked slots, which no other command can read or write.',
-    ),
+    svgText('sentence', 14, 50, legend),
     ...lanes.flatMap((lane) => [
       svgText('name', 14, y(lane) + 5, lane),
       `<path class="grid" d="M${left} ${y(lane)}H${width - 14}"/>`,

@@ -81,10 +81,9 @@ class ClosedLoop implements Load {
       const connection = { socket, protocol, outstanding };
       this.#connections.push(connection);
       socket.once('error', reject);
-      socket.on('error', ({ message }) => this.#fail(new Error(`port ${port}: ${message}`)));
-      socket.on('close', () =>
-        this.#fail(new Error(`port ${port}: the server closed the connection`)),
-      );
+      const fail = (reason: string) => this.#fail(new Error(`port ${port}: ${reason}`));
+      socket.on('error', ({ message }) => fail(message));
+      socket.on('close', () => fail('the server closed the connection'));
       socket.once('connect', () => {
         if (protocol.preface !== undefined) socket.write(protocol.preface);
         resolve();
@@ -92,10 +91,10 @@ class ClosedLoop implements Load {
     });
   }
 
-  async run(stopCondition: StopCondition): Promise<LoadResult> {
+  async run(stop: StopCondition): Promise<LoadResult> {
     const startMs = performance.now();
     const cpuBefore = process.cpuUsage();
-    const latenciesMs = await this.#collectLatencies(stopCondition, startMs);
+    const latenciesMs = await this.#collectLatencies(stop, startMs);
     const { user, system } = process.cpuUsage(cpuBefore);
     const seconds = (performance.now() - startMs) / 1000;
     const sorted = Float64Array.from(latenciesMs).sort();
@@ -113,13 +112,12 @@ class ClosedLoop implements Load {
     for (const { socket } of this.#connections) socket.destroy();
   }
 
-  #collectLatencies(stopCondition: StopCondition, startMs: number): Promise<number[]> {
+  #collectLatencies(stop: StopCondition, startMs: number): Promise<number[]> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     return new Promise((resolve, reject) => {
       const activeRun: ActiveRun = {
-        stopAtMs: 'ms' in stopCondition ? startMs + stopCondition.ms : Number.POSITIVE_INFINITY,
-        operationsMax:
-          'operations' in stopCondition ? stopCondition.operations : Number.POSITIVE_INFINITY,
+        stopAtMs: 'ms' in stop ? startMs + stop.ms : Infinity,
+        operationsMax: 'operations' in stop ? stop.operations : Infinity,
         latenciesMs: [],
         sentCount: 0,
         finish: (error) => {
@@ -130,7 +128,7 @@ class ClosedLoop implements Load {
         },
       };
       const stopSending = () => void (activeRun.stopAtMs = 0);
-      if ('ended' in stopCondition) stopCondition.ended.then(stopSending, stopSending);
+      if ('ended' in stop) stop.ended.then(stopSending, stopSending);
       this.#activeRun = activeRun;
       this.#lastReceivedMs = startMs;
       const timeoutTimer = setInterval(() => this.#checkTimeout(), responseTimeoutMs / 10);
@@ -145,9 +143,8 @@ class ClosedLoop implements Load {
     const latenciesMs = this.#activeRun?.latenciesMs ?? [];
     const countBefore = latenciesMs.length;
     try {
-      const reply = connection.protocol.receive(chunk, (startMs) =>
-        latenciesMs.push(nowMs - startMs),
-      );
+      const onResponse = (startMs: number) => latenciesMs.push(nowMs - startMs);
+      const reply = connection.protocol.receive(chunk, onResponse);
       if (reply !== undefined) connection.socket.write(reply);
     } catch (error) {
       this.#fail(error as Error);

@@ -3,13 +3,15 @@
  * each, on this machine and the same disk. Both must first pass the durability checks. Then they
  * run the same workloads in alternating rounds. All targets are ratios within one run.
  */
+
 import { sleep } from '../../cli/polling.js';
 import { processCpuSeconds, residentBytes } from '../cpuTime.js';
 import { etcdVersion } from '../harness/etcdCluster.js';
 import { makeBenchFolder } from '../harness/processes.js';
-import { formatNumber, tableLines } from '../table.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import { type Contender, etcdContender, raftchartContender } from './contender.js';
 import { checkCrashRecovery, checkSyncs } from './durability.js';
+import { runAndClose } from './load.js';
 import {
   type Comparison,
   compareWithTarget,
@@ -19,8 +21,6 @@ import {
 } from './measurement.js';
 import { benchKeyCount } from './workload.js';
 
-type Print = (line: string) => void;
-
 const targets: readonly RatioTarget[] = [
   { kind: 'set', connections: 64, outstanding: 64, ratioMin: 1 },
   { kind: 'get', connections: 64, outstanding: 64, ratioMin: 1 },
@@ -29,6 +29,7 @@ const targets: readonly RatioTarget[] = [
   { kind: 'set', connections: 1, outstanding: 1, ratioMin: 1.2 },
   { kind: 'get', connections: 1, outstanding: 1, ratioMin: 1.2 },
 ];
+const idleMs = 3000;
 const idleMegabytesMax = 120;
 /** If other processes use more cores than this, the ratios are unreliable. */
 const otherCoresMax = 0.3;
@@ -46,18 +47,14 @@ export async function run(print: Print): Promise<boolean> {
   }
   print(`etcd ${version}, node ${process.version}`);
   const folder = makeBenchFolder();
-  const missedTargets = await compareContenders(
-    await raftchartContender(folder),
-    await etcdContender(folder),
-    folder,
-    print,
-  );
+  const [subject, baseline] = [await raftchartContender(folder), await etcdContender(folder)];
+  const missedTargets = await compareContenders(subject, baseline, folder, print);
   for (const line of missedTargets) print(line);
   return missedTargets.length === 0;
 }
 
 /** Runs all workloads. Returns a line for each target that `subject` misses against `baseline`. */
-export async function compareContenders(
+async function compareContenders(
   subject: Contender,
   baseline: Contender,
   folder: string,
@@ -65,7 +62,7 @@ export async function compareContenders(
 ): Promise<string[]> {
   const contenders = [subject, baseline];
   try {
-    const { megabytes } = await prepareContender(subject, folder, print);
+    const megabytes = await prepareContender(subject, folder, print);
     await prepareContender(baseline, folder, print);
     const ratios: Comparison[] = [];
     let otherCores = 0;
@@ -86,27 +83,27 @@ export async function compareContenders(
   }
 }
 
-/** Starts a contender, checks its durability and writes every key once. Returns its idle cost. */
+/** Starts a contender, checks durability and writes every key. Returns idle MB per server. */
 async function prepareContender(
   contender: Contender,
   folder: string,
   print: Print,
-): Promise<IdleCost> {
+): Promise<number[]> {
   await contender.cluster.startAll({ bootstrap: true });
-  const idleCost = await measureIdleCost(contender);
+  const { pids } = contender.cluster;
+  const cpuSecondsBefore = processCpuSeconds(pids);
+  await sleep(idleMs);
+  const cpuPercent = ((processCpuSeconds(pids) - cpuSecondsBefore) / (idleMs / 1000)) * 100;
+  const megabytes = pids.map((pid) => residentBytes(pid) / 1e6);
   print(
-    `${contender.name}: idle servers use ${formatNumber(idleCost.cpuPercent)} % of one processor ` +
-      `together, and ${idleCost.megabytes.map((size) => size.toFixed(0)).join(', ')} MB of memory`,
+    `${contender.name}: idle servers use ${formatNumber(cpuPercent)} % of one processor ` +
+      `together, and ${megabytes.map((size) => size.toFixed(0)).join(', ')} MB of memory`,
   );
   await checkSyncs(contender, folder, print);
   await checkCrashRecovery(contender, print);
   const load = await contender.generator(1).open(await contender.cluster.leaderPort(), 'set', 64);
-  try {
-    await load.run({ operations: benchKeyCount });
-  } finally {
-    load.close();
-  }
-  return idleCost;
+  await runAndClose(load, { operations: benchKeyCount });
+  return megabytes;
 }
 
 function printRatios(
@@ -124,25 +121,4 @@ function printRatios(
   print('');
   print(`${subject.name} as a multiple of ${baseline.name}`);
   for (const line of tableLines(header, rows)) print(line);
-}
-
-const idleMs = 3000;
-
-export interface IdleCost {
-  /** CPU use of all servers together, in percent of one core. */
-  readonly cpuPercent: number;
-  /** Resident memory of each server, in MB. */
-  readonly megabytes: readonly number[];
-}
-
-/** Samples the idle servers for a few seconds. */
-async function measureIdleCost(contender: Contender): Promise<IdleCost> {
-  const { pids } = contender.cluster;
-  const cpuSecondsBefore = processCpuSeconds(pids);
-  await sleep(idleMs);
-  const seconds = processCpuSeconds(pids) - cpuSecondsBefore;
-  return {
-    cpuPercent: (seconds / (idleMs / 1000)) * 100,
-    megabytes: pids.map((pid) => residentBytes(pid) / 1e6),
-  };
 }

@@ -5,11 +5,10 @@
  */
 
 import { flushesBetween, readFlushCounts } from '../diskFlushes.js';
+import type { Print } from '../table.js';
 import type { Contender } from './contender.js';
 import { countSyncedWrites, type Interval, traceSyncs, wallClockOffsetMs } from './syncTrace.js';
 import { benchValue } from './workload.js';
-
-type Print = (line: string) => void;
 
 const majority = 2;
 /** Number of sequential writes whose syncs are traced. */
@@ -23,12 +22,9 @@ const writesBeforeKillMax = 10_000;
  * Checks that a majority of the servers syncs between each write's request and its response.
  * Without strace, checks that the disk received at least one flush per write.
  */
-export async function checkSyncs(
-  contender: Contender,
-  folder: string,
-  print: Print,
-): Promise<void> {
-  const trace = await traceSyncs(contender.cluster.pids, folder);
+export async function checkSyncs(contender: Contender, folder: string, print: Print) {
+  const { name, cluster } = contender;
+  const trace = await traceSyncs(cluster.pids, folder);
   const flushesBefore = readFlushCounts();
   const writes = await writeSequentially(contender, tracedWriteCount);
   const flushes = flushesBetween(flushesBefore, readFlushCounts());
@@ -37,31 +33,25 @@ export async function checkSyncs(
     const synced = countSyncedWrites(writes, syncs, majority);
     const counts = syncs.map((serverSyncs) => serverSyncs.length).join(', ');
     print(
-      `${contender.name}: ${synced} of ${writes.length} acknowledged writes were synced ` +
+      `${name}: ${synced} of ${writes.length} acknowledged writes were synced ` +
         `on a majority before the response (strace; syncs per server: ${counts}; flushes of ` +
         `the busiest disk: ${flushes})`,
     );
-    assertThat(
-      synced === writes.length,
-      `${contender.name} acknowledged a write before it was durable`,
-    );
+    assertThat(synced === writes.length, `${name} acknowledged a write before it was durable`);
   } else if (flushesBefore.size > 0) {
     print(
-      `${contender.name}: ${flushes} flushes of the busiest disk for ${writes.length} ` +
+      `${name}: ${flushes} flushes of the busiest disk for ${writes.length} ` +
         'acknowledged writes (/proc/diskstats; strace cannot trace here)',
     );
-    assertThat(
-      flushes >= writes.length,
-      `${contender.name}: fewer flushes than acknowledged writes`,
-    );
+    assertThat(flushes >= writes.length, `${name}: fewer flushes than acknowledged writes`);
   } else {
-    print(`${contender.name}: syncs not counted: neither strace nor /proc/diskstats is available`);
+    print(`${name}: syncs not counted: neither strace nor /proc/diskstats is available`);
   }
 }
 
 /** Kills all servers during writes, and checks that every acknowledged write survives. */
 export async function checkCrashRecovery(contender: Contender, print: Print): Promise<void> {
-  const { cluster } = contender;
+  const { name, cluster } = contender;
   const writer = contender.connect(await cluster.leaderPort());
   const acknowledged: string[] = [];
   let killed: Promise<void> | undefined;
@@ -87,15 +77,11 @@ export async function checkCrashRecovery(contender: Contender, print: Print): Pr
   for (const key of acknowledged) if ((await reader.get(key)) === key) survivorCount++;
   reader.close();
   print(
-    `${contender.name}: ${survivorCount} of ` +
-      `${acknowledged.length} acknowledged writes were there after ` +
+    `${name}: ${survivorCount} of ${acknowledged.length} acknowledged writes were there after ` +
       'a kill -9 of all three servers',
   );
-  assertThat(
-    acknowledged.length > 0,
-    `${contender.name} acknowledged nothing within ${killDelayMs} ms`,
-  );
-  assertThat(survivorCount === acknowledged.length, `${contender.name} lost acknowledged writes`);
+  assertThat(acknowledged.length > 0, `${name} acknowledged nothing within ${killDelayMs} ms`);
+  assertThat(survivorCount === acknowledged.length, `${name} lost acknowledged writes`);
 }
 
 async function writeSequentially(contender: Contender, count: number): Promise<Interval[]> {

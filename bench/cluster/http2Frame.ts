@@ -77,11 +77,8 @@ export function firstHeaderBlock(path: string, authority: string): Uint8Array {
 
 /** Encodes the same headers as references to the dynamic table, whose newest entry has index 62. */
 export function repeatedHeaderBlock(): Uint8Array {
-  return concatenate([
-    methodPost,
-    schemeHttp,
-    Uint8Array.of(0x80 | 65, 0x80 | 64, 0x80 | 63, 0x80 | 62),
-  ]);
+  const references = Uint8Array.of(0x80 | 65, 0x80 | 64, 0x80 | 63, 0x80 | 62);
+  return concatenate([methodPost, schemeHttp, references]);
 }
 
 /** Receives a frame whose payload is `bytes[start, end)`. */
@@ -108,14 +105,8 @@ export class FrameScanner {
       if (length > frameBytesMax) throw new RangeError(`an HTTP/2 frame of ${length} bytes`);
       const start = offset + http2HeaderBytes;
       if (bytes.length < start + length) break;
-      onFrame(
-        bytes[offset + 3]!,
-        bytes[offset + 4]!,
-        streamIdAt(bytes, offset + 5),
-        bytes,
-        start,
-        start + length,
-      );
+      const streamId = streamIdAt(bytes, offset + 5);
+      onFrame(bytes[offset + 3]!, bytes[offset + 4]!, streamId, bytes, start, start + length);
       offset = start + length;
     }
     this.#partialFrame = bytes.slice(offset);

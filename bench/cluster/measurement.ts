@@ -2,9 +2,13 @@
 
 import { machineCpuSeconds, processCpuSeconds } from '../cpuTime.js';
 import { median } from '../percentile.js';
-import { formatNumber, tableLines } from '../table.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import type { Contender } from './contender.js';
 import type { OperationKind } from './workload.js';
+
+const roundCount = 5;
+const warmUpMs = 1000;
+const measureMs = 3000;
 
 /** The operation to send, and its concurrency. */
 export interface Workload {
@@ -23,11 +27,6 @@ export function workloadLabel({ kind, connections, outstanding }: Workload): str
   return `${kind.toUpperCase()}, ${shape}`;
 }
 
-export interface Durations {
-  readonly warmUpMs: number;
-  readonly measureMs: number;
-}
-
 export interface Measurement {
   readonly operationsPerSecond: number;
   readonly p50Ms: number;
@@ -43,11 +42,7 @@ export interface Measurement {
 }
 
 /** Runs one round against the leader. Rejects if an operation fails. */
-export async function measure(
-  contender: Contender,
-  workload: Workload,
-  { warmUpMs, measureMs }: Durations,
-): Promise<Measurement> {
+async function measure(contender: Contender, workload: Workload): Promise<Measurement> {
   const { kind, connections, outstanding } = workload;
   const port = await contender.cluster.leaderPort();
   const load = await contender.generator(connections).open(port, kind, outstanding);
@@ -78,17 +73,9 @@ export async function measure(
 
 /** Returns the median of each field over the rounds. */
 export function medianOf(rounds: readonly Measurement[]): Measurement {
-  const medianOfField = (field: keyof Measurement) => median(rounds.map((round) => round[field]));
-  return {
-    operationsPerSecond: medianOfField('operationsPerSecond'),
-    p50Ms: medianOfField('p50Ms'),
-    p99Ms: medianOfField('p99Ms'),
-    serverCores: medianOfField('serverCores'),
-    generatorCores: medianOfField('generatorCores'),
-    otherCores: medianOfField('otherCores'),
-    operationsPerServerSecond: medianOfField('operationsPerServerSecond'),
-    generatorMicroseconds: medianOfField('generatorMicroseconds'),
-  };
+  const fields = Object.keys(rounds[0]!) as (keyof Measurement)[];
+  const medians = fields.map((field) => [field, median(rounds.map((round) => round[field]))]);
+  return Object.fromEntries(medians);
 }
 
 /** A workload, and the minimum ratio of the subject's throughput to the baseline's. */
@@ -121,9 +108,6 @@ export function compareWithTarget(
   return { target, throughputRatio, cpuEfficiencyRatio, missed: isMet ? undefined : message };
 }
 
-const roundCount = 5;
-const durations = { warmUpMs: 1000, measureMs: 3000 };
-
 /**
  * Alternates the contenders (A, B, A, B...), so that noise affects them equally. Prints a table,
  * and returns the medians in the order of `contenders`.
@@ -131,20 +115,18 @@ const durations = { warmUpMs: 1000, measureMs: 3000 };
 export async function measureAlternately(
   contenders: readonly Contender[],
   workload: Workload,
-  print: (line: string) => void,
+  print: Print,
 ): Promise<Measurement[]> {
   const measurements = contenders.map((): Measurement[] => []);
   for (let round = 0; round < roundCount; round++) {
     for (const [i, contender] of contenders.entries()) {
-      measurements[i]!.push(await measure(contender, workload, durations));
+      measurements[i]!.push(await measure(contender, workload));
     }
   }
   const rows = contenders.map((contender, i) => [contender.name, ...tableCells(measurements[i]!)]);
   print('');
-  print(
-    `${workloadLabel(workload)}: medians of ${roundCount} alternating rounds, ` +
-      `${durations.measureMs / 1000} s each`,
-  );
+  const label = workloadLabel(workload);
+  print(`${label}: medians of ${roundCount} alternating rounds, ${measureMs / 1000} s each`);
   for (const line of tableLines(tableHeader, rows)) print(line);
   return measurements.map(medianOf);
 }

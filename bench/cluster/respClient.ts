@@ -22,10 +22,8 @@ export class RespClient {
 
   /** Returns the command's reply. Rejects on an error reply, a closed connection or a timeout. */
   async command(...args: readonly string[]): Promise<RespReply> {
-    const timer = setTimeout(
-      () => this.#socket.destroy(new Error('reply timed out')),
-      replyTimeoutMs,
-    );
+    const onTimeout = () => this.#socket.destroy(new Error('reply timed out'));
+    const timer = setTimeout(onTimeout, replyTimeoutMs);
     try {
       const reply = await new Promise<RespReply>((resolve, reject) => {
         if (this.#socket.destroyed) throw new Error('the connection is closed');
@@ -53,4 +51,10 @@ export class RespClient {
       this.#socket.destroy(error as Error);
     }
   }
+}
+
+/** Runs `use` on a new connection, and closes it afterwards. */
+export function withClient<T>(port: number, use: (client: RespClient) => Promise<T>): Promise<T> {
+  const client = new RespClient(port);
+  return use(client).finally(() => client.close());
 }

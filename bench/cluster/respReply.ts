@@ -1,4 +1,5 @@
 /** Finds the boundaries of RESP2 replies while decoding as little as possible. */
+import { concatenate } from './grpcMessage.js';
 
 /** A decoded reply, with only the detail that the benchmarks need. */
 export type RespReply =
@@ -21,7 +22,8 @@ export class ReplyScanner {
 
   /** Reports each complete reply. `chunk` may be overwritten afterwards. Throws on RESP3 types. */
   scan(chunk: Uint8Array, onReply: (bytes: Uint8Array, start: number, end: number) => void): void {
-    const bytes = this.#partialReply.length === 0 ? chunk : concatBytes(this.#partialReply, chunk);
+    const bytes =
+      this.#partialReply.length === 0 ? chunk : concatenate([this.#partialReply, chunk]);
     let offset = 0;
     for (;;) {
       const end = replyEnd(bytes, offset);
@@ -88,11 +90,4 @@ function parseLength(bytes: Uint8Array, from: number, to: number): number {
     length = length * 10 + digit;
   }
   return length;
-}
-
-function concatBytes(first: Uint8Array, second: Uint8Array): Uint8Array<ArrayBuffer> {
-  const result = new Uint8Array(first.length + second.length);
-  result.set(first);
-  result.set(second, first.length);
-  return result;
 }

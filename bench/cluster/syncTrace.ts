@@ -19,22 +19,16 @@ export function countSyncedWrites(
   syncs: readonly (readonly Interval[])[],
   serversMin: number,
 ): number {
-  return writes.filter((write) => {
-    const servers = syncs.filter((serverSyncs) =>
-      serverSyncs.some((sync) => isWithin(sync, write)),
-    );
-    return servers.length >= serversMin;
-  }).length;
+  const countServers = (write: Interval) =>
+    syncs.filter((ofServer) => ofServer.some((sync) => isWithin(sync, write))).length;
+  return writes.filter((write) => countServers(write) >= serversMin).length;
 }
 
 /** Tolerance for clock differences between processes and for rounding to microseconds. */
-const clockToleranceMs = 0.05;
+const toleranceMs = 0.05;
 
 function isWithin(inner: Interval, outer: Interval): boolean {
-  return (
-    inner.startMs >= outer.startMs - clockToleranceMs &&
-    inner.endMs <= outer.endMs + clockToleranceMs
-  );
+  return inner.startMs >= outer.startMs - toleranceMs && inner.endMs <= outer.endMs + toleranceMs;
 }
 
 /** Several samples are taken, because a preempted process sees a clock tick late. */

@@ -22,25 +22,19 @@ export const benchKeys: readonly string[] = Array.from({ length: benchKeyCount }
  */
 export class RequestBlock {
   readonly #bytes: Uint8Array;
-  readonly #requestBytes: number;
+  readonly requestBytes: number;
   readonly #count: number;
   #nextPosition = 0;
 
   /** `encode` returns the request for one key. */
   constructor(encode: (key: string) => Uint8Array, keys = benchKeys) {
-    this.#requestBytes = encode(keys[0]!).length;
+    this.requestBytes = encode(keys[0]!).length;
     this.#count = keys.length;
-    this.#bytes = new Uint8Array(this.#requestBytes * keys.length);
+    this.#bytes = new Uint8Array(this.requestBytes * keys.length);
     for (let position = 0; position < keys.length; position++) {
-      this.#bytes.set(
-        encode(keys[(position * stride) % keys.length]!),
-        position * this.#requestBytes,
-      );
+      const key = keys[(position * stride) % keys.length]!;
+      this.#bytes.set(encode(key), position * this.requestBytes);
     }
-  }
-
-  get requestBytes(): number {
-    return this.#requestBytes;
   }
 
   /** Returns a view of the next `count` requests, or fewer at the end of the block. */
@@ -48,10 +42,7 @@ export class RequestBlock {
     const from = this.#nextPosition;
     const takenCount = Math.min(count, this.#count - from);
     this.#nextPosition = (from + takenCount) % this.#count;
-    return this.#bytes.subarray(
-      from * this.#requestBytes,
-      (from + takenCount) * this.#requestBytes,
-    );
+    return this.#bytes.subarray(from * this.requestBytes, (from + takenCount) * this.requestBytes);
   }
 }
 

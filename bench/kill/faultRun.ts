@@ -1,9 +1,11 @@
 /** The kill test's main scenario: injects every fault in turn into a healthy cluster. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withCluster } from '../harness/processCluster.js';
 import { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { themes } from '../plotTheme.js';
+import type { Print } from '../table.js';
 import { addAppenders } from './appending/addAppenders.js';
 import { tagKeys, type Workers } from './appending/workers.js';
 import type { KillOptions } from './killOptions.js';
@@ -11,15 +13,11 @@ import { killRows, plotKills, serializeRows } from './plotKills.js';
 import { takeReadings } from './readings.js';
 import { type RoundGaps, verifyGaps } from './roundGaps.js';
 import { summaryLines } from './summary.js';
-import { type Print, runTrial } from './trial.js';
+import { runTrial } from './trial.js';
 import { verifyOutages, verifyReadings } from './verify.js';
 
 /** Returns a line for each violated guarantee. Data and logs go under `folder`. */
-export async function runFaults(
-  options: KillOptions,
-  folder: string,
-  print: Print,
-): Promise<readonly string[]> {
+export async function runFaults(options: KillOptions, folder: string, print: Print) {
   mkdirSync(folder);
   const cluster = await RaftchartCluster.create(folder);
   const { history, gaps, readings } = await withCluster(cluster, async () => {

@@ -72,10 +72,7 @@ const optionSpecs = {
 /** Returns the options, or an error message if the arguments are invalid. */
 export function parseOptions(args: readonly string[]): KillOptions | string {
   try {
-    const { values } = parseArgs({
-      args: [...args],
-      options: optionSpecs,
-    });
+    const { values } = parseArgs({ args: [...args], options: optionSpecs });
     const requested = [
       ...values.case,
       ...(['members', 'shards'] as const).filter((name) => values[name]),

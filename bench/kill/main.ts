@@ -33,11 +33,7 @@ import { runMembers } from './members/membersRun.js';
 import { runShards } from './shards/shardsRun.js';
 
 /** Returns a line for each violated guarantee. */
-async function runScenario(
-  name: ScenarioName,
-  options: KillOptions,
-  folder: string,
-): Promise<readonly string[]> {
+async function runScenario(name: ScenarioName, options: KillOptions, folder: string) {
   const scenarioFolder = join(folder, name);
   if (name === 'faults') return runFaults(options, scenarioFolder, print);
   if (name === 'members') return runMembers(options, scenarioFolder, print);

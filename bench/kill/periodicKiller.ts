@@ -2,34 +2,24 @@
 
 import { sleep } from '../../cli/polling.js';
 import { draw } from '../../sim/random.js';
-import type { ServerIndex } from '../harness/processCluster.js';
+import type { ProcessCluster } from '../harness/processCluster.js';
 import { randomStreams } from './randomStreams.js';
-
-/** The part of a cluster that the killer needs. */
-export interface Restartable {
-  readonly running: readonly ServerIndex[];
-  restart(server: ServerIndex): Promise<void>;
-}
 
 /** Long enough for a killed server to recover, so that a majority stays up. */
 const killIntervalMs = 5_000;
 const stopPollMs = 100;
 
 export class PeriodicKiller {
-  readonly #cluster: Restartable;
+  readonly #cluster: ProcessCluster;
   readonly #seed: number;
   readonly #loop: Promise<void>;
   #isStopped = false;
-  #kills = 0;
+  kills = 0;
 
-  constructor(cluster: Restartable, seed: number) {
+  constructor(cluster: ProcessCluster, seed: number) {
     this.#cluster = cluster;
     this.#seed = seed;
     this.#loop = this.#killRepeatedly();
-  }
-
-  get kills(): number {
-    return this.#kills;
   }
 
   /** Resolves once the last killed server has been restarted. */
@@ -41,9 +31,9 @@ export class PeriodicKiller {
   async #killRepeatedly(): Promise<void> {
     while (await this.#waitForNextKill()) {
       const { running } = this.#cluster;
-      const random = draw(this.#seed, randomStreams.victim, this.#kills, 0);
+      const random = draw(this.#seed, randomStreams.victim, this.kills, 0);
       await this.#cluster.restart(running[random % running.length]!);
-      this.#kills++;
+      this.kills++;
     }
   }
 

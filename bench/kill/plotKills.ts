@@ -10,7 +10,7 @@ import { countsPerBin, type Gap, gapMs } from './gaps.js';
 import type { RoundGaps } from './roundGaps.js';
 
 /** The time window that a row shows around its kill. */
-const rowWindow = { binMs: 10, beforeMs: 250, afterMs: 1_500 } as const;
+const [binMs, beforeMs, afterMs] = [10, 250, 1_500];
 
 /** One leader kill, as stored in kill.jsonl. Times are in ms since the kill. */
 export interface KillRow {
@@ -34,17 +34,12 @@ export function killRows(
   return kills.map(
     ({ round: { number, beganMs, endedMs, recoveredMs, leaderBefore, leaderAfter }, longest }) => ({
       number,
-      counts: countsPerBin(
-        acknowledgedMs,
-        beganMs - rowWindow.beforeMs,
-        rowWindow.binMs,
-        binCount(endedMs - beganMs),
-      ),
+      counts: countsPerBin(acknowledgedMs, beganMs - beforeMs, binMs, binCount(endedMs - beganMs)),
       gap: {
-        fromMs: roundToTenths(longest.fromMs - beganMs),
-        toMs: roundToTenths(longest.toMs - beganMs),
+        fromMs: roundToSteps(longest.fromMs - beganMs),
+        toMs: roundToSteps(longest.toMs - beganMs),
       },
-      wholeMs: roundToTenths(recoveredMs - beganMs),
+      wholeMs: roundToSteps(recoveredMs - beganMs),
       leaders: [leaderIdOf(leaderBefore), leaderIdOf(leaderAfter)],
     }),
   );
@@ -63,18 +58,12 @@ export function parseRows(text: string): readonly KillRow[] {
 
 /** Returns the number of bins in a row, which ends when the next round begins. */
 function binCount(endedMs: number): number {
-  return Math.floor((rowWindow.beforeMs + Math.min(endedMs, rowWindow.afterMs)) / rowWindow.binMs);
+  return Math.floor((beforeMs + Math.min(endedMs, afterMs)) / binMs);
 }
 
 function leaderIdOf(leaderAndTerm: string): string {
   return leaderAndTerm.split(' ')[0]!;
 }
-
-function roundToTenths(ms: number): number {
-  return Math.round(ms * 10) / 10;
-}
-
-const { binMs, beforeMs, afterMs } = rowWindow;
 
 /** Layout, in pixels. */
 const width = 960;
@@ -190,20 +179,13 @@ function xOf(ms: number): number {
   return marginLeft + (clampedMs + beforeMs) * pixelsPerMs;
 }
 
+/** Rounds to a multiple of `1 / steps`. */
 function roundToSteps(value: number, steps = 10): number {
   return Math.round(value * steps) / steps;
 }
 
-function styleOf({
-  background,
-  text,
-  hint,
-  rule,
-  histogram,
-  kill,
-  gap,
-  recovered,
-}: PlotTheme): string {
+function styleOf(theme: PlotTheme): string {
+  const { background, text, hint, rule, histogram, kill, gap, recovered } = theme;
   return [
     'text{font:12px sans-serif}',
     `.paper{fill:${background}}`,

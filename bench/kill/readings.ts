@@ -23,8 +23,7 @@ export async function takeReadings(
   for (const server of cluster.members) await read(server, leader);
   const pastLeaders = new Set([leader]);
   for (let i = 0; i < leaderKillsMax && pastLeaders.size < cluster.members.length; i++) {
-    await cluster.kill(serverIndexOf(leader));
-    cluster.start(serverIndexOf(leader));
+    await cluster.restart(serverIndexOf(leader));
     leader = (await cluster.caughtUp()).id;
     if (!pastLeaders.has(leader)) await read(serverIndexOf(leader), leader);
     pastLeaders.add(leader);

@@ -71,11 +71,7 @@ const quietMsMin = 1_200;
 const quietMsMax = 1_600;
 
 /** Returns the rounds in order. The result is deterministic for the same options. */
-export function plannedRounds({
-  rounds,
-  repeats,
-  seed,
-}: RoundPlanOptions): readonly PlannedRound[] {
+export function plannedRounds({ rounds, repeats, seed }: RoundPlanOptions): PlannedRound[] {
   const faults = [
     ...Array.from({ length: rounds }, (): ProcessFault => 'kill leader'),
     ...otherFaults.flatMap((fault) => Array.from({ length: repeats }, () => fault)),

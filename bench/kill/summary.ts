@@ -9,7 +9,7 @@ import {
   type RoundGaps,
   reportedMsMin,
 } from './roundGaps.js';
-import type { ProcessFault, Round } from './rounds.js';
+import type { Round } from './rounds.js';
 
 /** Maps the prefix of a worker's name to the client that it uses. */
 export const clientNames = { r: 'ioredis', c: 'Clerk' } as const;
@@ -95,8 +95,7 @@ function multipleGapLines(gaps: readonly RoundGaps[]): string[] {
   const lines = gaps
     .filter(({ reported }) => reported.length > 1)
     .map(
-      ({ round, reported }) =>
-        `  ${roundLabel(round.fault, round)}: ${formatGaps(reported, round)}`,
+      ({ round, reported }) => `  ${round.fault} ${round.number}: ${formatGaps(reported, round)}`,
     );
   if (lines.length === 0) return [];
   return ['', `Rounds with several gaps of ${reportedMsMin} ms and more:`, ...lines];
@@ -106,8 +105,4 @@ function formatGaps(reported: readonly Gap[], { beganMs }: Round): string {
   return reported
     .map((gap) => `${gapMs(gap).toFixed(0)} ms (from ${Math.round(gap.fromMs - beganMs)} ms on)`)
     .join(', ');
-}
-
-function roundLabel(fault: ProcessFault, { number }: Round): string {
-  return `${fault} ${number}`;
 }

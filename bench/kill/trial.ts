@@ -3,6 +3,7 @@
 import type { ServerStatus } from '../../cli/cluster/clusterPolling.js';
 import { sleep, waitFor } from '../../cli/polling.js';
 import { type ProcessCluster, type ServerIndex, serverIndexOf } from '../harness/processCluster.js';
+import type { Print } from '../table.js';
 import { Workers } from './appending/workers.js';
 import { countsPerBin } from './gaps.js';
 import { AppendHistory } from './history.js';
@@ -18,8 +19,6 @@ import {
 import { StallMonitor } from './stallMonitor.js';
 import { roundLine } from './summary.js';
 
-export type Print = (line: string) => void;
-
 const firstAckTimeoutMs = 60_000;
 
 export interface TrialResult {
@@ -27,7 +26,9 @@ export interface TrialResult {
   readonly gaps: readonly RoundGaps[];
 }
 
-export interface TrialOptions extends RoundOptions {
+export interface TrialOptions extends RoundPlanOptions {
+  /** How long servers stay suspended or followers stay down. */
+  readonly seconds: number;
   /** Delay between a response and the connection's next request. */
   readonly pauseMs: number;
 }
@@ -79,8 +80,7 @@ const faultInjectors: Readonly<
   Record<ProcessFault, (context: FaultContext) => Promise<Outage | undefined>>
 > = {
   'kill leader': async ({ cluster, leader }) => {
-    await cluster.kill(leader);
-    cluster.start(leader);
+    await cluster.restart(leader);
     return undefined;
   },
   'stop leader': async (context) => suspendTemporarily(context, context.leader),
@@ -100,12 +100,10 @@ const faultInjectors: Readonly<
     cluster.start(leader);
     return { fromMs, toMs };
   },
-  'kill majority': async (context) =>
-    killTemporarily(
-      context,
-      [context.leader, context.follower],
-      Math.max(context.durationMs, leaderlessMsMin),
-    ),
+  'kill majority': async (context) => {
+    const downtimeMs = Math.max(context.durationMs, leaderlessMsMin);
+    return killTemporarily(context, [context.leader, context.follower], downtimeMs);
+  },
   'kill all': async ({ cluster, leader }) => {
     const servers = [leader, ...cluster.others(leader)];
     await Promise.all(servers.map((server) => cluster.kill(server)));
@@ -133,11 +131,6 @@ async function killTemporarily(
   return { fromMs, toMs };
 }
 
-export interface RoundOptions extends RoundPlanOptions {
-  /** How long servers stay suspended or followers stay down. */
-  readonly seconds: number;
-}
-
 /** A round whose fault is over, but whose end time is not known yet. */
 type OpenRound = Omit<Round, 'endedMs' | 'stallMs'>;
 
@@ -154,7 +147,7 @@ export interface RoundContext {
 }
 
 /** Runs all rounds. Rejects if the cluster does not recover from a fault. */
-async function runRounds(context: RoundContext, options: RoundOptions): Promise<Round[]> {
+async function runRounds(context: RoundContext, options: TrialOptions): Promise<Round[]> {
   const stallMonitor = new StallMonitor();
   const rounds: Round[] = [];
   let openRound: OpenRound | undefined;
@@ -182,7 +175,7 @@ async function runRounds(context: RoundContext, options: RoundOptions): Promise<
 async function runRound(
   { cluster, nowMs }: RoundContext,
   planned: PlannedRound,
-  { seconds }: RoundOptions,
+  { seconds }: TrialOptions,
   finishPreviousRound: (endedMs: number) => void,
 ): Promise<OpenRound> {
   const before = await cluster.caughtUp();
@@ -191,13 +184,8 @@ async function runRound(
   const beganMs = nowMs();
   finishPreviousRound(beganMs);
   const durationMs = seconds * 1_000;
-  const outage = await faultInjectors[planned.fault]({
-    cluster,
-    leader,
-    follower,
-    durationMs,
-    nowMs,
-  });
+  const context = { cluster, leader, follower, durationMs, nowMs };
+  const outage = await faultInjectors[planned.fault](context);
   const after = await cluster.caughtUp();
   return {
     ...planned,
@@ -205,14 +193,10 @@ async function runRound(
     leaderBefore: leaderLabel(before),
     leaderAfter: leaderLabel(after),
     recoveredMs: nowMs(),
-    ...outageField(outage),
+    ...(outage && { outage }),
   };
 }
 
 function leaderLabel({ id, term }: ServerStatus): string {
   return `${id} in ${term}`;
-}
-
-function outageField(outage: Outage | undefined): { readonly outage?: Outage } {
-  return outage === undefined ? {} : { outage };
 }

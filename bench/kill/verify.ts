@@ -97,25 +97,20 @@ function checkReturnedLength({ end }: TagOccurrence, sent: SentTag | undefined):
  * `inValue` lists the tags of one value in order.
  */
 function checkRealTimeOrder(inValue: readonly SentTag[]): string[] {
-  let earliestAcknowledged: SentTag | undefined;
+  let firstAcked: SentTag | undefined;
   const examples: string[] = [];
   for (const append of inValue.toReversed()) {
-    if (earliestAcknowledged !== undefined && earliestAcknowledged.settledMs < append.sentMs) {
-      const [sent, settled] = [
-        formatSeconds(append.sentMs),
-        formatSeconds(earliestAcknowledged.settledMs),
-      ];
+    if (firstAcked !== undefined && firstAcked.settledMs < append.sentMs) {
+      const sent = formatSeconds(append.sentMs);
+      const settled = formatSeconds(firstAcked.settledMs);
       examples.push(
         `${append.tag} in ${append.key}, sent at ${sent}, ` +
-          `before ${earliestAcknowledged.tag}, settled at ${settled}`,
+          `before ${firstAcked.tag}, settled at ${settled}`,
       );
     }
     const isDone = append.outcome.type === 'done';
-    if (
-      isDone &&
-      append.settledMs < (earliestAcknowledged?.settledMs ?? Number.POSITIVE_INFINITY)
-    ) {
-      earliestAcknowledged = append;
+    if (isDone && append.settledMs < (firstAcked?.settledMs ?? Infinity)) {
+      firstAcked = append;
     }
   }
   return examples.toReversed();
@@ -141,10 +136,7 @@ export function violationLine(guarantee: string, cases: readonly string[]): stri
 export const graceMs = 500;
 
 /** Returns a line for each outage during which an append was acknowledged without a majority. */
-export function verifyOutages(
-  sent: readonly SentTag[],
-  outages: readonly Outage[],
-): readonly string[] {
+export function verifyOutages(sent: readonly SentTag[], outages: readonly Outage[]): string[] {
   return outages.flatMap((outage) => {
     const violations = sent.filter((tag) => isAcknowledgedDuring(tag, outage));
     const [first] = violations;
@@ -179,14 +171,9 @@ export interface Reading {
  * Returns a line for each guarantee that a reading violates. A later reading may only extend an
  * earlier one, which happens when an append with unknown outcome commits late.
  */
-export function verifyReadings(
-  sent: readonly SentTag[],
-  readings: readonly Reading[],
-): readonly string[] {
-  let lastReading: Reading | undefined;
-  return readings.flatMap((reading) => {
-    const previous = lastReading;
-    lastReading = reading;
+export function verifyReadings(sent: readonly SentTag[], readings: readonly Reading[]): string[] {
+  return readings.flatMap((reading, index) => {
+    const previous = readings[index - 1];
     const isSame = previous !== undefined && differingKeys(previous, reading, equals).length === 0;
     if (isSame) return [];
     const violations = verifyTags(sent, reading.values).map(
@@ -194,11 +181,8 @@ export function verifyReadings(
     );
     const keys = previous === undefined ? [] : differingKeys(previous, reading, isPrefix);
     if (keys.length === 0) return violations;
-    return [
-      ...violations,
-      `${reading.source}: differs from the previous ` +
-        `reading (${previous!.source}): ${keys.join(', ')}`,
-    ];
+    const difference = `differs from the previous reading (${previous!.source})`;
+    return [...violations, `${reading.source}: ${difference}: ${keys.join(', ')}`];
   });
 }
 

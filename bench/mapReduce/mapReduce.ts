@@ -11,7 +11,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { compiledMainPath } from '../../cli/managedProcess.js';
 import { makeBenchFolder } from '../harness/processes.js';
-import { formatNumber, tableLines } from '../table.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';
 
 const defaultMegabytes = 500;
@@ -20,7 +20,7 @@ const rounds = 3;
 const speedUpMin = (megabytes: number): number => (megabytes < 2_000 ? 1.5 : 1.7);
 
 /** Prints the table, and returns whether every target was met. Throws if the counts differ. */
-export async function run(print: (line: string) => void, megabytes = defaultMegabytes) {
+export async function run(print: Print, megabytes = defaultMegabytes) {
   const folder = makeBenchFolder();
   const inputPath = join(folder, 'text.txt');
   new GeneratedText(inputPath).growTo(megabytes * 1e6);
@@ -31,44 +31,27 @@ export async function run(print: (line: string) => void, megabytes = defaultMega
   execFileSync('sync');
   const naiveApp = fileURLToPath(new URL('wordCountInFourLines.js', import.meta.url));
   const jobs = ['wordCount', naiveApp].flatMap((app) =>
-    [1, 2].map(
-      (workers) => (): TimedRun => countWithMapReduce(inputPath, { folder, app, workers }),
-    ),
+    [1, 2].map((workers) => () => countWithMapReduce(inputPath, folder, app, workers)),
   );
   const shell = () => timeRun('tr | sort | uniq -c (LC_ALL=C)', () => countWithShell(inputPath));
   const plain = () => timeRun('one plain Node process', () => countWithPlainNode(inputPath));
   const bestRuns = bestOf([...jobs, shell, plain]);
   const cells = bestRuns.map(({ title, seconds }) => [title, formatNumber(seconds)]);
   for (const line of tableLines(['contender', 'seconds'], cells)) print(`  ${line}`);
-  const [
-    oneWorkerSeconds,
-    twoWorkersSeconds,
-    naiveOneWorkerSeconds,
-    naiveTwoWorkersSeconds,
-    ...baselineSeconds
-  ] = bestRuns.map(({ seconds }) => seconds);
-  const speedUps = [
-    oneWorkerSeconds! / twoWorkersSeconds!,
-    naiveOneWorkerSeconds! / naiveTwoWorkersSeconds!,
-  ];
-  const bestBaselineSeconds = Math.min(...baselineSeconds);
-  const requiredSpeedUp = speedUpMin(megabytes);
-  const target = `(target: ${requiredSpeedUp})`;
-  print(
-    `  a second worker makes them ` +
-      `${speedUps.map(formatNumber).join(' and ')} times as fast ${target}`,
-  );
-  const baselineRatios = [twoWorkersSeconds!, naiveTwoWorkersSeconds!].map(
-    (seconds) => bestBaselineSeconds / seconds,
-  );
-  print(
-    `  against the better of the others: ` +
-      `${baselineRatios.map(formatNumber).join(' and ')} times as fast`,
-  );
+  const times = bestRuns.map(({ seconds }) => seconds);
+  const [oneWorker, twoWorkers, naiveOneWorker, naiveTwoWorkers, ...baselines] = times;
+  const speedUps = [oneWorker! / twoWorkers!, naiveOneWorker! / naiveTwoWorkers!];
+  const bestBaseline = Math.min(...baselines);
+  const baselineRatios = [bestBaseline / twoWorkers!, bestBaseline / naiveTwoWorkers!];
+  const target = speedUpMin(megabytes);
+  const timesAsFast = (ratios: number[]) =>
+    `${ratios.map(formatNumber).join(' and ')} times as fast`;
+  print(`  a second worker makes them ${timesAsFast(speedUps)} (target: ${target})`);
+  print(`  against the better of the others: ${timesAsFast(baselineRatios)}`);
   return (
-    speedUps.every((speedUp) => speedUp >= requiredSpeedUp) &&
+    speedUps.every((speedUp) => speedUp >= target) &&
     baselineRatios.every((ratio) => ratio > 1) &&
-    oneWorkerSeconds! < bestBaselineSeconds
+    oneWorker! < bestBaseline
   );
 }
 
@@ -99,13 +82,7 @@ function timeRun(title: string, run: () => string): TimedRun {
   return { title, seconds: (performance.now() - startMs) / 1_000, counts };
 }
 
-interface Job {
-  readonly folder: string;
-  readonly app: string;
-  readonly workers: number;
-}
-
-function countWithMapReduce(inputPath: string, { folder, app, workers }: Job): TimedRun {
+function countWithMapReduce(inputPath: string, folder: string, app: string, workers: number) {
   const name = basename(app, '.js');
   const out = join(folder, `${name}-${workers}`);
   const args = ['--app', app, '--reduce', '10', '--workers', `${workers}`, '--out', out];

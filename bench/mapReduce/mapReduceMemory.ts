@@ -11,9 +11,9 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { compiledMainPath } from '../../cli/managedProcess.js';
 import { makeBenchFolder, spawnLogged } from '../harness/processes.js';
-import { formatNumber, tableLines } from '../table.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';
-import { type MemoryPoint, type MemorySeries, plotMemory } from './plotMemory.js';
+import { type MemoryPoint, plotMemory } from './plotMemory.js';
 
 const inputSizesMb = [1, 10, 100, 500, 1_000, 2_000];
 const picturePath = 'docs/pictures/mapreduce-memory.svg';
@@ -33,7 +33,7 @@ interface JobMemory extends MemoryPoint {
 }
 
 /** Prints a line per job and a table. Returns whether all workers stayed within the limit. */
-export async function run(print: (line: string) => void, megabytesMax = Infinity) {
+export async function run(print: Print, megabytesMax = Infinity) {
   const folder = makeBenchFolder();
   const path = join(folder, 'text.txt');
   const text = new GeneratedText(path);
@@ -44,10 +44,8 @@ export async function run(print: (line: string) => void, megabytesMax = Infinity
     for (const [app, title] of apps) {
       const jobMemory = await measureJob(app, path, megabytes, folder);
       resultsByApp.get(title)!.push(jobMemory);
-      print(
-        `  ${title}, ${formatNumber(megabytes)} MB: ` +
-          `${formatNumber(jobMemory.worker)} MB per worker`,
-      );
+      const worker = formatNumber(jobMemory.worker);
+      print(`  ${title}, ${formatNumber(megabytes)} MB: ${worker} MB per worker`);
     }
   }
   const rows = sizes.map((megabytes, index) => [
@@ -60,10 +58,7 @@ export async function run(print: (line: string) => void, megabytesMax = Infinity
   const header = ['input', ...apps.flatMap(([, title]) => [title, 'run'])];
   print('  Peak memory of a worker and of `run`, MB');
   for (const line of tableLines(header, rows)) print(`  ${line}`);
-  const series: readonly MemorySeries[] = [...resultsByApp].map(([title, points]) => ({
-    title,
-    points,
-  }));
+  const series = [...resultsByApp].map(([title, points]) => ({ title, points }));
   if (sizes.length === inputSizesMb.length) {
     writeFileSync(picturePath, plotMemory(series, limitMb));
     print(`  ${picturePath} was drawn`);
@@ -82,10 +77,8 @@ async function measureJob(
 ): Promise<JobMemory> {
   const out = join(folder, 'out');
   const args = ['mapreduce', 'run', '--app', app, '--workers', '2', '--reduce', '2', '--out', out];
-  const child = spawnLogged(
-    [process.execPath, compiledMainPath, ...args, inputPath],
-    join(folder, 'log'),
-  );
+  const commandLine = [process.execPath, compiledMainPath, ...args, inputPath];
+  const child = spawnLogged(commandLine, join(folder, 'log'));
   const peaks = new PeakMemoryMonitor(child.pid!);
   const code = await child.ended;
   const { processBytes, childBytes } = peaks.stop();

@@ -42,7 +42,7 @@ export function plotMemory(series: readonly MemorySeries[], limitMb: number): st
     ...drawGrid(sizes, x),
     drawInputCurve(sizes, x),
     ...drawLimit(limitMb),
-    ...series.map(({ points }, seriesIndex) => drawCurve(points, seriesIndex, x)),
+    ...series.map(({ points }, index) => drawCurve(points, index, x)),
     ...drawLabels(series),
     '</svg>',
     '',
@@ -99,30 +99,24 @@ function drawLimit(limitMb: number): string[] {
   ];
 }
 
-function drawCurve(points: readonly MemoryPoint[], seriesIndex: number, x: Scale): string {
+function drawCurve(points: readonly MemoryPoint[], index: number, x: Scale): string {
   const path = points.map(({ megabytes, worker }) => `${x(megabytes)} ${yOf(worker)}`).join('L');
   const dots = points.map(
     ({ megabytes, worker }) => `<circle cx="${x(megabytes)}" cy="${yOf(worker)}" r="3.5"/>`,
   );
-  return `<g class="series s${seriesIndex}"><path d="M${path}"/>${dots.join('')}</g>`;
+  return `<g class="series s${index}"><path d="M${path}"/>${dots.join('')}</g>`;
 }
 
 /** Places a label at the end of each curve, without overlaps. */
 function drawLabels(series: readonly MemorySeries[]): string[] {
   const ends = series
-    .map(({ title, points }, seriesIndex) => ({
-      title,
-      seriesIndex,
-      worker: points.at(-1)!.worker,
-    }))
+    .map(({ title, points }, index) => ({ title, index, worker: points.at(-1)!.worker }))
     .sort((a, b) => b.worker - a.worker);
   let labelY = -Infinity;
-  return ends.map(({ title, seriesIndex, worker }) => {
+  return ends.map(({ title, index, worker }) => {
     labelY = Math.max(yOf(worker) + 4, labelY + labelHeight);
     const label = `${title}: ${Math.round(worker)} MB`;
-    return (
-      `<text class="name s${seriesIndex}" ` + `x="${area.right + 16}" y="${labelY}">${label}</text>`
-    );
+    return `<text class="name s${index}" x="${area.right + 16}" y="${labelY}">${label}</text>`;
   });
 }
 
@@ -153,19 +147,11 @@ function styles(): string {
   ].join('');
 }
 
-function coloursOf({
-  background,
-  text,
-  hint,
-  rule,
-  histogram,
-  kill,
-  recovered,
-}: PlotTheme): string {
+function coloursOf(theme: PlotTheme): string {
+  const { background, text, hint, rule, histogram, kill, recovered } = theme;
   const lines = [histogram, recovered, text].map(
-    (colour, seriesIndex) =>
-      `.s${seriesIndex} path{stroke:${colour}}.s${seriesIndex} ` +
-      `circle,.name.s${seriesIndex}{fill:${colour}}`,
+    (colour, index) =>
+      `.s${index} path{stroke:${colour}}.s${index} circle,.name.s${index}{fill:${colour}}`,
   );
   return (
     `.paper{fill:${background}}.title{fill:${text}}.hint,.label{fill:${hint}}` +

@@ -1,13 +1,13 @@
 /** Measures the speed of moving 100,000 keys between groups, and its effect on other writes. */
 import { sleep } from '../../cli/polling.js';
 import { slotCount } from '../../services/kv/store/keySlot.js';
-import type { Load } from '../cluster/load.js';
+import { type Load, runAndClose } from '../cluster/load.js';
 import { RespClient } from '../cluster/respClient.js';
 import { respGenerator } from '../cluster/respLoad.js';
 import { valueBytes } from '../cluster/workload.js';
 import type { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { median } from '../percentile.js';
-import { formatNumber, tableLines } from '../table.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import {
   applyPlanChange,
   keysInSlots,
@@ -24,7 +24,7 @@ const outstanding = 16;
 const baselineMs = 1_000;
 
 /** Regression thresholds, relative to the time to write the keys, so that they fit any machine. */
-const thresholds = { speedupMin: 1.8, unavailablePercentMax: 5 };
+const [speedupMin, downtimePercentMax] = [1.8, 5];
 
 /** Number of timed moves after the first, and also of moves that are probed for unavailability. */
 const repeats = 4;
@@ -42,10 +42,7 @@ interface MoveResult {
  * Moves the keys back and forth, prints a table, and returns a line for each missed target. The
  * first move warms up the JIT and does not count.
  */
-export async function measureMove(
-  cluster: RaftchartCluster,
-  print: (line: string) => void,
-): Promise<readonly string[]> {
+export async function measureMove(cluster: RaftchartCluster, print: Print): Promise<string[]> {
   const [from, to] = (await settledGroups(cluster)).map(({ name }) => name) as [string, string];
   await applyPlanChange(cluster, { type: 'move', first: 0, last: slotCount - 1, group: from });
   const [group] = await settledGroups(cluster);
@@ -53,11 +50,8 @@ export async function measureMove(
   const keys = keysInSlots(movingSlots, movingKeyCount);
   const writeMs = await writeKeys(port, keys);
 
-  const load = await respGenerator(1, keysInSlots(stationarySlots, 1_000)).open(
-    port,
-    'set',
-    outstanding,
-  );
+  const stationaryKeys = keysInSlots(stationarySlots, 1_000);
+  const load = await respGenerator(1, stationaryKeys).open(port, 'set', outstanding);
   const bytes = keys.length * (valueBytes + keys[0]!.length);
   let destination = from;
   const nextMove = () => {
@@ -76,12 +70,7 @@ export async function measureMove(
   }
 }
 
-async function timeMove(
-  load: Load,
-  bytes: number,
-  writeMs: number,
-  move: Move,
-): Promise<MoveResult> {
+async function timeMove(load: Load, bytes: number, writeMs: number, move: Move) {
   await load.run({ ms: baselineMs });
   const before = await load.run({ ms: baselineMs });
   const moved = move();
@@ -124,9 +113,8 @@ function report(
   [first, ...later]: readonly MoveResult[],
   unavailableMs: number,
   writeMs: number,
-  print: (line: string) => void,
+  print: Print,
 ): string[] {
-  const { speedupMin, unavailablePercentMax } = thresholds;
   const medianOf = (field: keyof MoveResult) => median(later.map((move) => move[field]));
   const cellsOf = (field: keyof MoveResult) => [
     formatNumber(first![field]),
@@ -147,28 +135,22 @@ function report(
       'the same in % of the time to write the keys',
       '',
       formatNumber(percent),
-      `≤ ${unavailablePercentMax}`,
+      `≤ ${downtimePercentMax}`,
     ],
   ];
   for (const line of tableLines(['', 'first move', 'later', 'target'], rows)) print(line);
+  const slow = `missed: a move is ${formatNumber(speedup)} times as fast as writing`;
+  const unavailable = `missed: a slot was unavailable for ${formatNumber(unavailableMs)} ms`;
   return [
-    ...(speedup >= speedupMin
-      ? []
-      : [`missed: a move is ${formatNumber(speedup)} times as fast as writing`]),
-    ...(percent <= unavailablePercentMax
-      ? []
-      : [`missed: a slot was unavailable for ${formatNumber(unavailableMs)} ms`]),
+    ...(speedup >= speedupMin ? [] : [slow]),
+    ...(percent <= downtimePercentMax ? [] : [unavailable]),
   ];
 }
 
 /** Writes the keys, and returns the time taken in ms. */
 async function writeKeys(port: number, keys: readonly string[]): Promise<number> {
   const load = await respGenerator(1, keys).open(port, 'set', 256);
-  try {
-    return 1_000 * (await load.run({ operations: keys.length })).seconds;
-  } finally {
-    load.close();
-  }
+  return 1_000 * (await runAndClose(load, { operations: keys.length })).seconds;
 }
 
 const probeIntervalMs = 10;

@@ -7,7 +7,7 @@ import { keySlot } from '../../services/kv/store/keySlot.js';
 import type { Shards } from '../../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import type { ShardConfiguration } from '../../services/shards/shardConfiguration.js';
-import { RespClient } from '../cluster/respClient.js';
+import { withClient } from '../cluster/respClient.js';
 import { keyName } from '../cluster/workload.js';
 import { serverIndexOf } from '../harness/processCluster.js';
 import type { RaftchartCluster } from '../harness/raftchartCluster.js';
@@ -37,11 +37,8 @@ function fetchShardsReport(port: number): Promise<ShardsReport> {
 }
 
 /** Returns the Redis port of the process that leads a group. */
-export function leaderPort(
-  { clientPorts }: RaftchartCluster,
-  { leaderId }: ShardGroupReport,
-): number {
-  return clientPorts[serverIndexOf(leaderId!)]!;
+export function leaderPort(cluster: RaftchartCluster, group: ShardGroupReport): number {
+  return cluster.clientPorts[serverIndexOf(group.leaderId!)]!;
 }
 
 /** Does a move's untimed setup. The returned function performs the move and times it, in ms. */
@@ -79,16 +76,13 @@ export async function applyPlanChange(
 }
 
 /** Waits until the process serves the key's slot. Until then it replies `MOVED`, which is cheap. */
-async function waitUntilServed(port: number, key: string): Promise<void> {
-  const client = new RespClient(port);
-  try {
+function waitUntilServed(port: number, key: string): Promise<void> {
+  return withClient(port, async (client) => {
     await client.command('READONLY');
     await waitFor(`${key} at port ${port}`, settleTimeoutMs, () =>
       client.command('EXISTS', key).catch(() => undefined),
     );
-  } finally {
-    client.close();
-  }
+  });
 }
 
 function isSettled({ ranges, rangesPlanned, leaderId, leaving }: ShardGroupReport): boolean {
@@ -97,14 +91,9 @@ function isSettled({ ranges, rangesPlanned, leaderId, leaving }: ShardGroupRepor
 }
 
 async function adminCommand<T>(port: number, ...args: readonly string[]): Promise<T> {
-  const client = new RespClient(port);
-  try {
-    const reply = await client.command('RAFTCHART', ...args);
-    if (reply.type !== 'bulk') throw new Error(`RAFTCHART ${args[0]} did not return a bulk string`);
-    return JSON.parse(new TextDecoder().decode(reply.bytes)) as T;
-  } finally {
-    client.close();
-  }
+  const reply = await withClient(port, (client) => client.command('RAFTCHART', ...args));
+  if (reply.type !== 'bulk') throw new Error(`RAFTCHART ${args[0]} did not return a bulk string`);
+  return JSON.parse(new TextDecoder().decode(reply.bytes)) as T;
 }
 
 /** Returns the first `count` benchmark keys that hash into a slot range. */

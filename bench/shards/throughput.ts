@@ -3,9 +3,9 @@ import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import type { Load, LoadResult } from '../cluster/load.js';
 import { respGenerator } from '../cluster/respLoad.js';
-import { benchKeys, type OperationKind } from '../cluster/workload.js';
+import { benchKeys } from '../cluster/workload.js';
 import type { RaftchartCluster } from '../harness/raftchartCluster.js';
-import { formatNumber, tableLines } from '../table.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import { leaderPort, settledGroups } from './shardedCluster.js';
 
 /** `ratioMin`: regression threshold for the throughput of three groups relative to one. */
@@ -23,20 +23,15 @@ const warmUpMs = 10_000;
 export async function compareThroughput(
   oneGroup: RaftchartCluster,
   threeGroups: RaftchartCluster,
-  print: (line: string) => void,
+  print: Print,
 ): Promise<readonly string[]> {
   const missed: string[] = [];
   const rows: string[][] = [];
   for (const { outstanding, ratioMin } of workloads) {
     const [baselineRate, rate] = await measureRates([oneGroup, threeGroups], outstanding);
     const ratio = rate! / baselineRate!;
-    rows.push([
-      `${outstanding}`,
-      formatNumber(baselineRate!),
-      formatNumber(rate!),
-      ratio.toFixed(2),
-      `${ratioMin}`,
-    ]);
+    const rates = [baselineRate!, rate!].map(formatNumber);
+    rows.push([`${outstanding}`, ...rates, ratio.toFixed(2), `${ratioMin}`]);
     if (ratio < ratioMin) {
       const label = `SET, ${outstanding} outstanding`;
       missed.push(
@@ -58,7 +53,7 @@ async function measureRates(
   const totals: { readonly load: Load; operations: number; seconds: number }[] = [];
   try {
     for (const cluster of clusters) {
-      const load = await openGroupLoad(cluster, await settledGroups(cluster), 'set', outstanding);
+      const load = await openGroupLoad(cluster, outstanding);
       totals.push({ load, operations: 0, seconds: 0 });
       await load.run({ ms: warmUpMs });
     }
@@ -84,18 +79,14 @@ function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[]
 }
 
 /** Divides `outstanding` evenly among the groups' leaders, as a cluster-aware client would. */
-async function openGroupLoad(
-  cluster: RaftchartCluster,
-  groups: readonly ShardGroupReport[],
-  kind: OperationKind,
-  outstanding: number,
-): Promise<Load> {
+async function openGroupLoad(cluster: RaftchartCluster, outstanding: number): Promise<Load> {
+  const groups = await settledGroups(cluster);
   const loads: Load[] = [];
   for (const [i, group] of groups.entries()) {
     const share =
       Math.floor(outstanding / groups.length) + (i < outstanding % groups.length ? 1 : 0);
     const generator = respGenerator(1, keysOf(group));
-    loads.push(await generator.open(leaderPort(cluster, group), kind, share));
+    loads.push(await generator.open(leaderPort(cluster, group), 'set', share));
   }
   return {
     run: async (stop) => combineResults(await Promise.all(loads.map((load) => load.run(stop)))),

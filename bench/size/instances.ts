@@ -9,9 +9,9 @@ import { createCluster } from '../../actors/cluster.js';
 import { waitFor } from '../../cli/polling.js';
 import type { Instances } from '../../services/replicated/instances.js';
 import { replicate } from '../../services/replicated/replicate.js';
-import { formatNumber, tableLines } from '../table.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import { liveBytes } from './liveBytes.js';
-import { LoopPauses } from './loopPauses.js';
+import { readSnapshot } from './loopPauses.js';
 
 const defaultInstances = 100_000;
 const serverCount = 3;
@@ -36,7 +36,7 @@ const turnstile = setup({
 });
 
 /** Prints the table, and returns whether every target was met. */
-export async function run(print: (line: string) => void, count = defaultInstances) {
+export async function run(print: Print, count = defaultInstances) {
   print(
     `${formatNumber(count)} turnstiles with a timer each, ${serverCount} servers in this process`,
   );
@@ -84,32 +84,18 @@ async function measureInstances(count: number) {
       cluster.execute({ machine: 'turnstile', key: `gate${index}`, event: { type } });
     const smallCount = Math.max(1, Math.floor(count / 100));
     const first = await timeOperations(smallCount, (index) => send(index, 'coin'));
-    const { averageMs: smallEventMs } = await timeOperations(smallCount, (index) =>
-      send(index, 'push'),
-    );
-    const rest = await timeOperations(count - smallCount, (index) =>
-      send(smallCount + index, 'coin'),
-    );
-    const { averageMs: fullEventMs } = await timeOperations(smallCount, (index) =>
-      send((index * 97) % count, 'push'),
-    );
+    const smallEvents = await timeOperations(smallCount, (i) => send(i, 'push'));
+    const rest = await timeOperations(count - smallCount, (i) => send(smallCount + i, 'coin'));
+    const fullEvents = await timeOperations(smallCount, (i) => send((i * 97) % count, 'push'));
     await waitFor('all servers to have the same state', 30_000, () =>
-      new Set(stateMachines.map((stateMachine) => stateMachine.digest())).size === 1
-        ? true
-        : undefined,
+      new Set(stateMachines.map((machine) => machine.digest())).size === 1 ? true : undefined,
     );
     const bytes = (liveBytes() - before) / count / serverCount;
     const createdPerSecond = (count * 1_000) / (first.ms + rest.ms);
     const view = measureViewShare(stateMachines[0]!, count);
-    return {
-      smallCount,
-      bytes,
-      createdPerSecond,
-      smallEventMs,
-      fullEventMs,
-      view,
-      snapshot: await readSnapshot(stateMachines[0]!),
-    };
+    const snapshot = await readSnapshot(stateMachines[0]!);
+    const [smallEventMs, fullEventMs] = [smallEvents.averageMs, fullEvents.averageMs];
+    return { smallCount, bytes, createdPerSecond, smallEventMs, fullEventMs, view, snapshot };
   } finally {
     await cluster.stop();
   }
@@ -143,17 +129,4 @@ function measureViewShare(instances: Instances, count: number): number {
   let slices = 0;
   for (const _ of view) slices++;
   return slices > 0 ? growthBytes / allInstancesBytes : Number.NaN;
-}
-
-async function readSnapshot(instances: Instances) {
-  const startMs = performance.now();
-  const view = instances.snapshot();
-  const freezeMs = performance.now() - startMs;
-  const pauses = new LoopPauses();
-  let bytes = 0;
-  for (const slice of view) {
-    bytes += slice.length;
-    await pauses.endStep();
-  }
-  return { freezeMs, pauses, bytes };
 }

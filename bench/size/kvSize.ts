@@ -2,15 +2,15 @@
  * Benchmarks one key-value state machine with a million keys of 100 bytes (or the size argument).
  * Measures memory per key, snapshot cost, and the longest event-loop pause.
  */
+
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../../services/kv/store/kvStore.js';
-import { formatNumber, tableLines } from '../table.js';
+import { keyName, valueBytes } from '../cluster/workload.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import { liveBytes } from './liveBytes.js';
-import { LoopPauses } from './loopPauses.js';
+import { LoopPauses, readSnapshot } from './loopPauses.js';
 
 const defaultKeys = 1_000_000;
-const valueBytes = 100;
-const keyDigits = 12;
 /** Commands applied per event-loop tick. */
 const commandsPerTick = 64;
 /** Half of the minimum election timeout. */
@@ -19,7 +19,7 @@ const pauseMsMax = 100;
 const chunkBytes = 64 * 1024;
 
 /** Prints the table, and returns whether all pauses were within the limit. */
-export async function run(print: (line: string) => void, keys = defaultKeys): Promise<boolean> {
+export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
   print(
     `Key-value store: ${formatNumber(keys)} keys of 16 bytes, values of ${valueBytes}, one core`,
   );
@@ -30,8 +30,9 @@ export async function run(print: (line: string) => void, keys = defaultKeys): Pr
   const writePauses = await store.write(keys, false);
   const snapshotWritePauses = await store.write(keys, true);
   const bytesPerKeyAfterWrites = (liveBytes() - before) / store.keys;
-  const snapshot = await readSnapshot(store.machine);
-  const restore = await restoreFrom(snapshot.chunks);
+  const slices: Uint8Array[] = [];
+  const snapshot = await readSnapshot(store.machine, slices);
+  const restore = await restoreFrom(slices);
   const rows = [
     ['memory per key, after loading', `${formatNumber(bytesPerKey)} bytes`],
     ['memory per key, after the writes below', `${formatNumber(bytesPerKeyAfterWrites)} bytes`],
@@ -50,8 +51,7 @@ export async function run(print: (line: string) => void, keys = defaultKeys): Pr
   ];
   const pauses = phases.map(([name, { p99, longest }]) => [
     name,
-    formatNumber(p99),
-    formatNumber(longest),
+    ...[p99, longest].map(formatNumber),
   ]);
   for (const line of tableLines(['event-loop ticks, ms', 'p99', 'longest'], pauses)) {
     print(`  ${line}`);
@@ -113,21 +113,6 @@ class LoadedStore {
   }
 }
 
-async function readSnapshot(machine: KvStateMachine) {
-  const startMs = performance.now();
-  const view = machine.snapshot();
-  const freezeMs = performance.now() - startMs;
-  const pauses = new LoopPauses();
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for (const slice of view) {
-    bytes += slice.length;
-    chunks.push(slice);
-    await pauses.endStep();
-  }
-  return { freezeMs, pauses, chunks, bytes };
-}
-
 async function restoreFrom(slices: readonly Uint8Array[]): Promise<LoopPauses> {
   const pauses = new LoopPauses();
   const restoring = kvStateMachine().beginRestore();
@@ -143,7 +128,7 @@ async function restoreFrom(slices: readonly Uint8Array[]): Promise<LoopPauses> {
 }
 
 const utf8 = new TextEncoder();
-const keyBytes = (key: number) => utf8.encode(`key:${String(key).padStart(keyDigits, '0')}`);
+const keyBytes = (key: number) => utf8.encode(keyName(key));
 
 /** Hashes `index` to a deterministic pseudo-random number. */
 function hashIndex(index: number): number {

@@ -26,3 +26,21 @@ export class LoopPauses {
     return percentile(Float64Array.from(this.#stepsMs).sort(), 99);
   }
 }
+
+/** Reads a snapshot, one slice per event-loop tick. Appends the slices to `slices`, if given. */
+export async function readSnapshot(
+  machine: { snapshot(): Iterable<Uint8Array> },
+  slices?: Uint8Array[],
+) {
+  const startMs = performance.now();
+  const view = machine.snapshot();
+  const freezeMs = performance.now() - startMs;
+  const pauses = new LoopPauses();
+  let bytes = 0;
+  for (const slice of view) {
+    bytes += slice.length;
+    slices?.push(slice);
+    await pauses.endStep();
+  }
+  return { freezeMs, pauses, bytes };
+}

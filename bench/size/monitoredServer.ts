@@ -11,7 +11,7 @@ import { waitFor } from '../../cli/polling.js';
 import type { Settings } from '../../machines/settings.js';
 import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
 import type { KvServerOptions } from '../../services/kv/server/kvServerOptions.js';
-import { RespClient } from '../cluster/respClient.js';
+import { withClient } from '../cluster/respClient.js';
 import { spawnNode } from '../harness/processes.js';
 import { firstTimeWhen, parseReports, type ServerReport } from './serverReports.js';
 
@@ -62,6 +62,11 @@ export class MonitoredServer {
     });
   }
 
+  /** Waits for a report whose status matches, and returns its time. */
+  waitForStatus(description: string, matches: (status: ServerReport['status']) => boolean) {
+    return this.waitForReport(description, (reports) => firstTimeWhen(reports, matches));
+  }
+
   /** Returns the same server with another folder and other settings. */
   withFolder(folder: string, settings: Partial<Settings>): MonitoredServer {
     return new MonitoredServer({ ...this.options, folder, settings });
@@ -70,26 +75,18 @@ export class MonitoredServer {
   /** Takes a snapshot, and returns when it was complete, in ms since the Unix epoch. */
   async snapshot(): Promise<number> {
     const targetIndex = this.reports().at(-1)!.status.lastApplied;
-    const client = new RespClient(this.redisPort);
-    try {
-      await client.command('RAFTCHART', 'SNAPSHOT');
-    } finally {
-      client.close();
-    }
-    return this.waitForReport('a snapshot', (reports) =>
-      firstTimeWhen(reports, ({ snapshotIndex }) => snapshotIndex >= targetIndex),
-    );
+    await withClient(this.redisPort, (client) => client.command('RAFTCHART', 'SNAPSHOT'));
+    return this.waitForStatus('a snapshot', ({ snapshotIndex }) => snapshotIndex >= targetIndex);
   }
 
   /** Takes a snapshot that covers `entries`, and waits until the log is compacted. */
   async compact(entries: number): Promise<void> {
-    await this.waitForReport('all entries to be applied', (reports) =>
-      firstTimeWhen(reports, ({ lastApplied }) => lastApplied >= entries),
+    await this.waitForStatus(
+      'all entries to be applied',
+      ({ lastApplied }) => lastApplied >= entries,
     );
     await this.snapshot();
-    await this.waitForReport('a compacted log', (reports) =>
-      firstTimeWhen(reports, ({ baseIndex }) => baseIndex > 0),
-    );
+    await this.waitForStatus('a compacted log', ({ baseIndex }) => baseIndex > 0);
   }
 
   /** Returns the size of the largest snapshot file in the folder, or 0. */
@@ -132,15 +129,8 @@ export async function createMonitoredServers(
   const ports = await freePorts(2 * count);
   const ids = Array.from({ length: count }, (_, i) => `s${i + 1}`);
   const servers = Object.fromEntries(ids.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
-  return ids.map(
-    (id, i) =>
-      new MonitoredServer({
-        id,
-        cluster: 'size',
-        servers,
-        folder: join(folder, id),
-        redisPort: ports[count + i]!,
-        settings,
-      }),
-  );
+  return ids.map((id, i) => {
+    const own = { id, folder: join(folder, id), redisPort: ports[count + i]! };
+    return new MonitoredServer({ ...own, cluster: 'size', servers, settings });
+  });
 }

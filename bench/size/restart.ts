@@ -2,13 +2,15 @@
  * Measures how long a server takes to restart after a million SETs (or the size argument): once
  * with the whole log and no snapshot, and once with the default snapshot settings.
  */
+
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import { type Entry, proposal } from '../../machines/entry.js';
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
+import { runAndClose } from '../cluster/load.js';
 import { benchValue, keyName } from '../cluster/workload.js';
 import { makeBenchFolder } from '../harness/processes.js';
-import { formatNumber, tableLines } from '../table.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import { createMonitoredServers, type MonitoredServer } from './monitoredServer.js';
 import { firstTimeWhen, loopDelaysWithin, peakMemoryWithin } from './serverReports.js';
 import { openSetLoad } from './setLoad.js';
@@ -23,15 +25,12 @@ interface RestartTimes {
   readonly listeningMs: number;
   readonly leadingMs: number;
   readonly appliedMs: number;
-  readonly longestPauseMs: number;
+  readonly pauseMs: number;
   readonly megabytes: number;
 }
 
 /** Prints the table, and returns whether the whole log was applied within the target. */
-export async function run(
-  print: (line: string) => void,
-  entries = defaultEntries,
-): Promise<boolean> {
+export async function run(print: Print, entries = defaultEntries): Promise<boolean> {
   print(`Restart of a single server after ${formatNumber(entries)} SETs of 100-byte values`);
   const withoutSnapshot = await restartWithoutSnapshot(entries);
   const withDefaults = await restartWithDefaults(entries);
@@ -47,11 +46,8 @@ export async function run(
 }
 
 function rowOf(name: string, restart: RestartTimes): string[] {
-  const { listeningMs, leadingMs, appliedMs, longestPauseMs, megabytes } = restart;
-  return [
-    name,
-    ...[listeningMs, leadingMs, appliedMs, longestPauseMs, megabytes].map(formatNumber),
-  ];
+  const { listeningMs, leadingMs, appliedMs, pauseMs, megabytes } = restart;
+  return [name, ...[listeningMs, leadingMs, appliedMs, pauseMs, megabytes].map(formatNumber)];
 }
 
 async function restartWithoutSnapshot(entries: number): Promise<RestartTimes> {
@@ -69,8 +65,7 @@ async function restartWithDefaults(entries: number): Promise<RestartTimes> {
   await waitUntilApplied(server!, 1);
   let key = 0;
   const load = await openSetLoad(server!.redisPort, outstanding, () => key++);
-  await load.run({ operations: entries });
-  load.close();
+  await runAndClose(load, { operations: entries });
   await server!.kill();
   return measureRestart(server!, entries);
 }
@@ -86,19 +81,17 @@ async function measureRestart(server: MonitoredServer, entries: number): Promise
     listeningMs: reports[0]!.atMs - startedMs,
     leadingMs: leadingMs - startedMs,
     appliedMs: appliedMs - startedMs,
-    longestPauseMs: loopDelaysWithin(reports, startedMs, appliedMs).longest,
+    pauseMs: loopDelaysWithin(reports, startedMs, appliedMs).longest,
     megabytes: peakMemoryWithin(reports, startedMs, appliedMs) / 1e6,
   };
 }
 
 /** Returns when the server led and had applied its whole log, of at least `entries` entries. */
 function waitUntilApplied(server: MonitoredServer, entries: number): Promise<number> {
-  return server.waitForReport('all entries to be applied', (reports) =>
-    firstTimeWhen(
-      reports,
-      ({ role, lastApplied, lastIndex }) =>
-        role === 'leader' && lastApplied === lastIndex && lastApplied >= entries,
-    ),
+  return server.waitForStatus(
+    'all entries to be applied',
+    ({ role, lastApplied, lastIndex }) =>
+      role === 'leader' && lastApplied === lastIndex && lastApplied >= entries,
   );
 }
 
@@ -124,15 +117,8 @@ async function fillLog(folder: string, count: number): Promise<void> {
         const first = issuedCount * entriesPerWrite;
         const length = Math.min(entriesPerWrite, count - first);
         const entries = Array.from({ length }, (_, i) => setEntry(term, first + i));
-        const writeNumber = ++issuedCount;
-        store.append({
-          number: writeNumber,
-          currentTerm: term,
-          votedFor: undefined,
-          isVote: false,
-          base: undefined,
-          entries,
-        });
+        const vote = { currentTerm: term, votedFor: undefined, isVote: false };
+        store.append({ number: ++issuedCount, ...vote, base: undefined, entries });
       }
     };
     store.listen({ persisted: writeMore, failed: reject, room: () => {} });

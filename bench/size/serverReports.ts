@@ -23,6 +23,8 @@ export interface ServerReport {
   readonly samples: readonly LoopSample[];
 }
 
+type Reports = readonly ServerReport[];
+
 /** Serializes a report as one line. */
 export function reportLine(report: ServerReport): string {
   return `${JSON.stringify(report)}\n`;
@@ -46,11 +48,7 @@ export interface LoopDelays {
 }
 
 /** Returns the statistics of the delays that overlap [fromMs, toMs]. */
-export function loopDelaysWithin(
-  reports: readonly ServerReport[],
-  fromMs: number,
-  toMs: number,
-): LoopDelays {
+export function loopDelaysWithin(reports: Reports, fromMs: number, toMs: number): LoopDelays {
   const inRange = reports
     .flatMap(({ samples }) => samples)
     .filter(({ atMs, delayMs }) => atMs >= fromMs && atMs - delayMs <= toMs);
@@ -65,27 +63,20 @@ export function loopDelaysWithin(
 
 /** Returns the time of the first report whose status matches, if any. */
 export function firstTimeWhen(
-  reports: readonly ServerReport[],
+  reports: Reports,
   predicate: (status: Status) => boolean,
 ): number | undefined {
   return reports.find(({ status }) => predicate(status))?.atMs;
 }
 
 /** Returns the peak resident memory in [fromMs, toMs], in bytes. */
-export function peakMemoryWithin(
-  reports: readonly ServerReport[],
-  fromMs: number,
-  toMs: number,
-): number {
+export function peakMemoryWithin(reports: Reports, fromMs: number, toMs: number): number {
   const inRange = reports.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
   return Math.max(0, ...inRange.map(({ rssBytes }) => rssBytes));
 }
 
 /** Returns when a follower first applied its leader's last reported commit index, if ever. */
-export function caughtUpMs(
-  follower: readonly ServerReport[],
-  leader: readonly ServerReport[],
-): number | undefined {
+export function caughtUpMs(follower: Reports, leader: Reports): number | undefined {
   let next = 0;
   const caughtUpReport = follower.find(({ atMs, status }) => {
     while (next < leader.length && leader[next]!.atMs < atMs) next++;
@@ -96,11 +87,7 @@ export function caughtUpMs(
 }
 
 /** Returns whether a server led, in a single term, throughout [fromMs, toMs]. */
-export function ledThroughout(
-  reports: readonly ServerReport[],
-  fromMs: number,
-  toMs: number,
-): boolean {
+export function ledThroughout(reports: Reports, fromMs: number, toMs: number): boolean {
   const inRange = reports.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
   const terms = new Set(inRange.map(({ status }) => status.term));
   return terms.size === 1 && inRange.every(({ status }) => status.role === 'leader');

@@ -1,11 +1,10 @@
 /** A load of SETs over one connection, for any number of distinct keys. */
 import { openClosedLoop } from '../cluster/closedLoop.js';
 import type { Load } from '../cluster/load.js';
-import { encodeRespCommand } from '../cluster/respLoad.js';
+import { encodeRespCommand, okReplyBytes } from '../cluster/respLoad.js';
 import { ReplyScanner, replyAt } from '../cluster/respReply.js';
 import { benchValue, keyName } from '../cluster/workload.js';
 
-const okReplyBytes = '+OK\r\n'.length;
 const statusMarker = 43;
 const asciiZero = 48;
 const keyBytes = keyName(0).length;

@@ -8,9 +8,9 @@ import { cpSync, lstatSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
-import type { Load } from '../cluster/load.js';
+import { type Load, runAndClose } from '../cluster/load.js';
 import { makeBenchFolder } from '../harness/processes.js';
-import { formatNumber, tableLines } from '../table.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
 import { createMonitoredServers, findLeader, type MonitoredServer } from './monitoredServer.js';
 import {
   caughtUpMs,
@@ -21,14 +21,12 @@ import {
 } from './serverReports.js';
 import { openSetLoad } from './setLoad.js';
 
-type Print = (line: string) => void;
-
 const defaultKeys = 1_000_000;
 const fillOutstanding = 512;
 const faults: readonly InstallFault[] = ['none', 'stopped', 'killed'];
 
 /** Prints the tables, and returns whether there was no long pause and no election. */
-export async function run(print: (line: string) => void, keys = defaultKeys): Promise<boolean> {
+export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
   print(`Three servers, ${formatNumber(keys)} keys of 16 bytes, values of 100`);
   const servers = await createMonitoredServers(join(makeBenchFolder(), 'filled'), 3);
   await fill(servers, keys, print);
@@ -51,7 +49,7 @@ export async function run(print: (line: string) => void, keys = defaultKeys): Pr
 async function fill(
   servers: readonly MonitoredServer[],
   keys: number,
-  print: (line: string) => void,
+  print: Print,
 ): Promise<void> {
   for (const server of servers) await server.bootstrap();
   const running = servers.slice(0, 2);
@@ -59,12 +57,9 @@ async function fill(
   const leader = await findLeader(running);
   let key = 0;
   const load = await openSetLoad(leader.redisPort, fillOutstanding, () => key++);
-  const { operations, seconds } = await load.run({ operations: keys });
-  load.close();
-  print(
-    `  filled, ${fillOutstanding} outstanding: ` +
-      `${formatNumber(operations / seconds)} SETs per second`,
-  );
+  const { operations, seconds } = await runAndClose(load, { operations: keys });
+  const rate = formatNumber(operations / seconds);
+  print(`  filled, ${fillOutstanding} outstanding: ${rate} SETs per second`);
   for (const server of running) await server.compact(keys);
   for (const server of running) await server.kill();
 }
@@ -81,45 +76,24 @@ export interface WriteStats {
   readonly toMs: number;
 }
 
-/** Keeps a cluster under write load during some other activity. */
-export class SteadyWriter {
-  readonly #load: Load;
-
-  /** Keeps `outstanding` SETs of existing keys in flight to the leader at `port`. */
-  static async open(port: number, outstanding: number, keys: number): Promise<SteadyWriter> {
-    let sequence = 0;
-    // The multiplier is coprime to powers of ten, so every key is visited.
-    const nextKey = () => (++sequence * 7_919) % keys;
-    return new SteadyWriter(await openSetLoad(port, outstanding, nextKey));
-  }
-
-  private constructor(load: Load) {
-    this.#load = load;
-  }
-
-  /** Writes until `activity` settles. */
-  async writeDuring(activity: Promise<unknown>): Promise<WriteStats> {
-    let isOver = false;
-    const markOver = () => {
-      isOver = true;
-    };
-    const finished = activity.finally(markOver);
-    finished.catch(() => {});
-    const fromMs = epochMs();
-    let [operations, seconds, p99Ms] = [0, 0, 0];
-    do {
-      const result = await this.#load.run({ ms: sliceMs });
-      operations += result.operations;
-      seconds += result.seconds;
-      p99Ms = Math.max(p99Ms, result.p99Ms);
-    } while (!isOver);
-    await finished;
-    return { perSecond: operations / seconds, p99Ms, fromMs, toMs: epochMs() };
-  }
-
-  close(): void {
-    this.#load.close();
-  }
+/** Runs a write load until `activity` settles. */
+async function writeDuring(load: Load, activity: Promise<unknown>): Promise<WriteStats> {
+  let isOver = false;
+  const markOver = () => {
+    isOver = true;
+  };
+  const finished = activity.finally(markOver);
+  finished.catch(() => {});
+  const fromMs = epochMs();
+  let [operations, seconds, p99Ms] = [0, 0, 0];
+  do {
+    const result = await load.run({ ms: sliceMs });
+    operations += result.operations;
+    seconds += result.seconds;
+    p99Ms = Math.max(p99Ms, result.p99Ms);
+  } while (!isOver);
+  await finished;
+  return { perSecond: operations / seconds, p99Ms, fromMs, toMs: epochMs() };
 }
 
 /** Returns the current time on the clock of the servers' reports. */
@@ -149,7 +123,7 @@ export class JoinTrial {
   readonly #leader: MonitoredServer;
   readonly #follower: MonitoredServer;
   readonly #joiner: MonitoredServer;
-  readonly #writer: SteadyWriter;
+  readonly #load: Load;
   readonly #keys: number;
 
   /** Starts the first two servers of `filled` on copies of their folders. */
@@ -163,43 +137,41 @@ export class JoinTrial {
     for (const server of running) server.start();
     const leader = await findLeader(running);
     const follower = running.find((server) => server !== leader)!;
-    const writer = await SteadyWriter.open(leader.redisPort, outstanding, keys);
-    return new JoinTrial(fault, [leader, follower, servers[2]!], writer, keys);
+    let sequence = 0;
+    // The multiplier is coprime to powers of ten, so every key is visited.
+    const nextKey = () => (++sequence * 7_919) % keys;
+    const load = await openSetLoad(leader.redisPort, outstanding, nextKey);
+    return new JoinTrial(fault, [leader, follower, servers[2]!], load, keys);
   }
 
   private constructor(
     fault: InstallFault,
     [leader, follower, joiner]: readonly [MonitoredServer, MonitoredServer, MonitoredServer],
-    writer: SteadyWriter,
+    load: Load,
     keys: number,
   ) {
     this.#fault = fault;
     this.#leader = leader;
     this.#follower = follower;
     this.#joiner = joiner;
-    this.#writer = writer;
+    this.#load = load;
     this.#keys = keys;
   }
 
   async end(): Promise<void> {
-    this.#writer.close();
+    this.#load.close();
     for (const server of this.#servers) await server.kill();
   }
 
   /** Starts the third server under load. Prints the results, and returns the missed targets. */
   async join(print: Print): Promise<string[]> {
-    const baseline = await this.#writer.writeDuring(sleep(baselineMs));
-    let caughtUpAtMs = 0;
+    const baseline = await writeDuring(this.#load, sleep(baselineMs));
     const startMs = epochMs();
-    const during = await this.#writer.writeDuring(
-      this.#startJoiner().then((ms) => {
-        caughtUpAtMs = ms;
-      }),
-    );
-    const installedMs = firstTimeWhen(
-      this.#joiner.reports(),
-      ({ snapshotIndex }) => snapshotIndex > 0,
-    )!;
+    const joining = this.#startJoiner();
+    const during = await writeDuring(this.#load, joining);
+    const caughtUpAtMs = await joining;
+    const reports = this.#joiner.reports();
+    const installedMs = firstTimeWhen(reports, ({ snapshotIndex }) => snapshotIndex > 0)!;
     print(`  A server joins, ${faultTexts[this.#fault]}:`);
     print(`    snapshot installed after ${formatNumber(installedMs - startMs)} ms`);
     print(`    caught up after ${formatNumber(caughtUpAtMs - startMs)} ms`);
@@ -209,16 +181,11 @@ export class JoinTrial {
 
   /** Makes all servers take a snapshot under load. Prints results, and returns missed targets. */
   async snapshot(print: Print): Promise<string[]> {
-    const baseline = await this.#writer.writeDuring(sleep(baselineMs));
+    const baseline = await writeDuring(this.#load, sleep(baselineMs));
     const startMs = epochMs();
-    const completedAtMs: number[] = [];
-    const during = await this.#writer.writeDuring(
-      Promise.all(
-        this.#servers.map(async (server, i) => {
-          completedAtMs[i] = await server.snapshot();
-        }),
-      ),
-    );
+    const snapshots = Promise.all(this.#servers.map((server) => server.snapshot()));
+    const during = await writeDuring(this.#load, snapshots);
+    const completedAtMs = await snapshots;
     print('  All take a snapshot:');
     const rows = this.#servers.map((server, i) => {
       const rssBytes = peakMemoryWithin(server.reports(), baseline.fromMs, during.toMs);
@@ -308,8 +275,6 @@ function withCopiedFolder(server: MonitoredServer, name: string): MonitoredServe
   const filter = (path: string) => !lstatSync(path).isSocket();
   cpSync(folder, copy, { recursive: true, filter });
   const unlimited = Number.MAX_SAFE_INTEGER;
-  return server.withFolder(copy, {
-    snapshotAfterBytes: unlimited,
-    snapshotAfterEntries: unlimited,
-  });
+  const settings = { snapshotAfterBytes: unlimited, snapshotAfterEntries: unlimited };
+  return server.withFolder(copy, settings);
 }

@@ -7,7 +7,7 @@ import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import { type GrpcOperation, grpcGenerator, openGrpcLoad } from '../cluster/grpcLoad.js';
 import { concatenate, putAllRequest, rangeToRequest } from '../cluster/grpcMessage.js';
-import type { Load } from '../cluster/load.js';
+import { type Load, runAndClose } from '../cluster/load.js';
 import { RespClient } from '../cluster/respClient.js';
 import {
   encodeRespCommand,
@@ -25,9 +25,7 @@ import { makeBenchFolder } from '../harness/processes.js';
 import { RaftchartCluster } from '../harness/raftchartCluster.js';
 import { median } from '../percentile.js';
 import { leaderPort, settledGroups } from '../shards/shardedCluster.js';
-import { formatNumber, tableLines } from '../table.js';
-
-type Print = (line: string) => void;
+import { formatNumber, type Print, tableLines } from '../table.js';
 
 const rounds = 5;
 const [warmUpMs, measureMs] = [500, 2_000];
@@ -44,15 +42,14 @@ export async function run(print: Print): Promise<boolean> {
     try {
       await etcd.startAll();
       const groups = await settledGroups(cluster);
-      const ports = {
-        raftchart: leaderPort(cluster, groups[0]!),
-        etcd: await etcd.leaderPort(),
-      };
-      await fill(await respGenerator(1).open(ports.raftchart, 'set', 64));
-      await fill(await grpcGenerator(1).open(ports.etcd, 'set', 64));
+      const ports = { raftchart: leaderPort(cluster, groups[0]!), etcd: await etcd.leaderPort() };
+      const everyKey = { operations: benchKeyCount };
+      await runAndClose(await respGenerator(1).open(ports.raftchart, 'set', 64), everyKey);
+      await runAndClose(await grpcGenerator(1).open(ports.etcd, 'set', 64), everyKey);
       const missed: string[] = [];
       const rows: string[][] = [];
-      for (const comparison of comparisons(new CrossGroupKeys(groups))) {
+      const keys = new CrossGroupKeys(groups);
+      for (const comparison of [twoGroupWrites(keys), threeGroupReads(keys), singleGroupExec]) {
         const ratio = await compare(comparison, ports, rows);
         if (ratio >= comparison.ratioMin) continue;
         missed.push(
@@ -62,7 +59,7 @@ export async function run(print: Print): Promise<boolean> {
       const header = ['', 'per second', 'against', 'per second', 'ratio', 'at least'];
       for (const line of tableLines(header, rows)) print(line);
       print('');
-      missed.push(...(await measureContention(cluster.clientPorts, benchKeys, print)));
+      missed.push(...(await measureContention(cluster.clientPorts, print)));
       for (const line of missed) print(line);
       return missed.length === 0;
     } finally {
@@ -82,23 +79,12 @@ async function compare(
     subjectRates.push(await measureRate(await comparison.open(ports.raftchart)));
     baselineRates.push(await measureRate(await comparison.openBaseline(ports)));
   }
-  const ratio = median(subjectRates) / median(baselineRates);
-  const rates = [
-    formatNumber(median(subjectRates)),
-    comparison.baselineName,
-    formatNumber(median(baselineRates)),
-  ];
-  rows.push([comparison.name, ...rates, ratio.toFixed(2), String(comparison.ratioMin)]);
+  const { name, baselineName, ratioMin } = comparison;
+  const [rate, baselineRate] = [median(subjectRates), median(baselineRates)];
+  const ratio = rate / baselineRate;
+  const rates = [formatNumber(rate), baselineName, formatNumber(baselineRate)];
+  rows.push([name, ...rates, ratio.toFixed(2), String(ratioMin)]);
   return ratio;
-}
-
-/** Writes every key once. */
-async function fill(load: Load): Promise<void> {
-  try {
-    await load.run({ operations: benchKeyCount });
-  } finally {
-    load.close();
-  }
 }
 
 async function measureRate(load: Load): Promise<number> {
@@ -131,11 +117,8 @@ export class CrossGroupKeys {
   acrossGroups(key: string, groups: number): readonly string[] {
     if (groups > this.#groupCount) throw new RangeError(`there are ${this.#groupCount} groups`);
     const keyByGroup = new Map<number, string>();
-    for (
-      let index = benchKeys.indexOf(key);
-      keyByGroup.size < groups;
-      index = (index + 1) % benchKeys.length
-    ) {
+    for (let next = benchKeys.indexOf(key); keyByGroup.size < groups; next++) {
+      const index = next % benchKeys.length;
       const group = this.#groupIndexes[index]!;
       if (!keyByGroup.has(group)) keyByGroup.set(group, benchKeys[index]!);
     }
@@ -155,11 +138,6 @@ export interface WorkloadComparison {
 
 const outstanding = 64;
 const connections = 8;
-
-/** Returns the comparisons in the order in which they are measured. */
-function comparisons(keys: CrossGroupKeys): readonly WorkloadComparison[] {
-  return [twoGroupWrites(keys), threeGroupReads(keys), singleGroupExec];
-}
 
 const respLoadOf = (operation: RespOperation) => (port: number) =>
   openRespLoad(operation, { port, connections, outstanding });
@@ -237,15 +215,11 @@ const hotKeyCount = 4;
 const contentionMs = 5_000;
 
 /** Returns a line if a client starves while many transactions contend for a few keys. */
-async function measureContention(
-  ports: readonly number[],
-  keys: readonly string[],
-  print: (line: string) => void,
-): Promise<readonly string[]> {
+async function measureContention(ports: readonly number[], print: Print): Promise<string[]> {
   const endMs = performance.now() + contentionMs;
   const results = await Promise.all(
     Array.from({ length: contendingClients }, (_, client) =>
-      writeHotKeys(ports[client % ports.length]!, keys.slice(0, hotKeyCount), client, endMs),
+      writeHotKeys(ports[client % ports.length]!, benchKeys.slice(0, hotKeyCount), client, endMs),
     ),
   );
   const counts = results.map(({ count }) => count);
@@ -264,11 +238,8 @@ async function writeHotKeys(port: number, keys: readonly string[], client: numbe
   let [count, longestMs] = [0, 0];
   for (; performance.now() < endMs; count++) {
     const startMs = performance.now();
-    const [firstIndex, secondIndex] = [
-      count + client,
-      count + client + 1 + (count % (keys.length - 1)),
-    ];
-    const names = [firstIndex, secondIndex].map((index) => keys[index % keys.length]!);
+    const indexes = [count + client, count + client + 1 + (count % (keys.length - 1))];
+    const names = indexes.map((index) => keys[index % keys.length]!);
     await connection.command('MSET', ...names.flatMap((name) => [name, `${client}`]));
     longestMs = Math.max(longestMs, performance.now() - startMs);
   }

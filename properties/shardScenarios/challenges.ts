@@ -2,8 +2,7 @@
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys, slotOf } from './lab/evenKeys.js';
-import { ExpectedValues } from './lab/expectedValues.js';
-import { ShardClerks } from './lab/shardClerks.js';
+import { ExpectedValues, writeKeys } from './lab/expectedValues.js';
 import type { ShardLab } from './lab/shardLab.js';
 import type { ShardScenario } from './shardScenario.js';
 
@@ -17,9 +16,7 @@ export const deleteChallenge: ShardScenario = {
   limit: 1,
   run(lab) {
     lab.plan.join(0);
-    const clerks = new ShardClerks(lab);
-    const texts = new ExpectedValues(lab, clerks, evenKeys(30));
-    texts.write(1_000);
+    const { texts, clerks } = writeKeys(lab, evenKeys(30), 1_000);
     const checkFirstKeys = () => texts.check(...texts.keys.slice(0, 3));
     checkFirstKeys();
     for (let round = 0; round < 2; round++) {
@@ -56,9 +53,7 @@ export const unaffectedChallenge: ShardScenario = {
   unreliable: true,
   run(lab) {
     lab.plan.join(0);
-    const clerks = new ShardClerks(lab);
-    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
-    texts.write(5);
+    const { texts, clerks } = writeKeys(lab, evenKeys(10), 5);
     lab.plan.join(1);
     lab.sleep(labElectionTimeoutMs);
     const owned = ownedBy(lab, texts, 1);
@@ -84,9 +79,7 @@ export const partialChallenge: ShardScenario = {
   run(lab) {
     lab.plan.join(0, 1, 2);
     lab.sleep(labElectionTimeoutMs);
-    const clerks = new ShardClerks(lab);
-    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
-    texts.write(5);
+    const { texts, clerks } = writeKeys(lab, evenKeys(10), 5);
     const owned = [...ownedBy(lab, texts, 1), ...ownedBy(lab, texts, 2)];
     assertThat(owned.length >= 6, `two groups of three have ${owned.length} of 10 keys`);
     lab.crash(0);

@@ -1,8 +1,7 @@
 /** Scenarios in which groups join and leave sequentially (rows S3 to S5, and S9). */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
-import { ExpectedValues } from './lab/expectedValues.js';
-import { ShardClerks } from './lab/shardClerks.js';
+import { writeKeys } from './lab/expectedValues.js';
 import type { ShardLab } from './lab/shardLab.js';
 import type { ShardScenario } from './shardScenario.js';
 
@@ -16,9 +15,7 @@ export const joinLeave: ShardScenario = {
   groups: 2,
   run(lab) {
     lab.plan.join(0);
-    const clerks = new ShardClerks(lab);
-    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
-    texts.write(5);
+    const { texts, clerks } = writeKeys(lab, evenKeys(10), 5);
     texts.check();
     lab.plan.join(1);
     texts.append(5);
@@ -40,9 +37,7 @@ export const snapshotsAfterMoves: ShardScenario = {
   limit: 1_000,
   run(lab) {
     lab.plan.join(0);
-    const clerks = new ShardClerks(lab);
-    const texts = new ExpectedValues(lab, clerks, evenKeys(30));
-    texts.write(20);
+    const { texts, clerks } = writeKeys(lab, evenKeys(30), 20);
     texts.check();
     lab.plan.join(1);
     lab.plan.join(2);
@@ -71,9 +66,7 @@ export const missChange: ShardScenario = {
   limit: 1_000,
   run(lab) {
     lab.plan.join(0);
-    const clerks = new ShardClerks(lab);
-    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
-    texts.write(20);
+    const { texts, clerks } = writeKeys(lab, evenKeys(10), 20);
     texts.check();
     lab.plan.join(1);
     crashOne(lab, 0);
@@ -108,9 +101,7 @@ export const unreliableChanges1: ShardScenario = {
   unreliable: true,
   run(lab) {
     lab.plan.join(0);
-    const clerks = new ShardClerks(lab);
-    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
-    texts.write(5);
+    const { texts, clerks } = writeKeys(lab, evenKeys(10), 5);
     lab.plan.join(1);
     lab.plan.join(2);
     lab.plan.leave(0);

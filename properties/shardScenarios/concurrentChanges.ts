@@ -1,14 +1,11 @@
 /** Scenarios in which groups join, leave and fail under load (rows S6 to S8, S10 and S11). */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { evenKeys } from './lab/evenKeys.js';
-import { ExpectedValues } from './lab/expectedValues.js';
+import { writeKeys } from './lab/expectedValues.js';
 import { ShardClerks } from './lab/shardClerks.js';
 import type { ShardLab, ShardLabSettings } from './lab/shardLab.js';
-import { startWorkload } from './lab/workload.js';
+import { settledWithinMs, startWorkload } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
-
-/** Pending requests must complete within this time after the changes end, in ms. */
-const settledWithinMs = 20_000;
 
 interface AppendScenarioOptions {
   /** The groups that join before the load starts. */
@@ -138,9 +135,7 @@ function appendScenario(settings: ShardLabSettings, options: AppendScenarioOptio
     run(lab) {
       const { joined, length, everyMs, change } = options;
       for (const group of joined) lab.plan.join(group);
-      const clerks = new ShardClerks(lab);
-      const texts = new ExpectedValues(lab, clerks, evenKeys(10));
-      texts.write(length);
+      const { texts, clerks } = writeKeys(lab, evenKeys(10), length);
       const over = { isOver: false };
       const working = texts.startAppending({ length, everyMs, over });
       change(lab);

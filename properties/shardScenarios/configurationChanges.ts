@@ -214,10 +214,8 @@ function* inSequence(...calls: readonly (() => Task<unknown>)[]): Task {
 }
 
 function finishAll(lab: ShardLab, tasks: readonly Task[]): void {
-  lab.join(
-    tasks.map((task) => lab.spawn(task)),
-    10_000,
-  );
+  const running = tasks.map((task) => lab.spawn(task));
+  lab.join(running, 10_000);
 }
 
 /** Asserts that the plan has exactly these groups, and assigns all shards to them evenly. */
@@ -255,18 +253,12 @@ function checkMinimalTransfer(
   let count = 0;
   for (const oldRange of before.ranges) {
     for (const newRange of after.ranges) {
-      const [first, last] = [
-        Math.max(oldRange.first, newRange.first),
-        Math.min(oldRange.last, newRange.last),
-      ];
-      if (first > last || oldRange.group === newRange.group) continue;
-      const isNecessary =
-        !Object.hasOwn(before.groups, newRange.group) ||
-        !Object.hasOwn(after.groups, oldRange.group);
-      assertThat(
-        isNecessary,
-        `shard ${first} moves needlessly from ${oldRange.group} to ${newRange.group}`,
-      );
+      const first = Math.max(oldRange.first, newRange.first);
+      const last = Math.min(oldRange.last, newRange.last);
+      const [from, to] = [oldRange.group, newRange.group];
+      if (first > last || from === to) continue;
+      const isNecessary = !Object.hasOwn(before.groups, to) || !Object.hasOwn(after.groups, from);
+      assertThat(isNecessary, `shard ${first} moves needlessly from ${from} to ${to}`);
       count += last - first + 1;
     }
   }
@@ -274,9 +266,6 @@ function checkMinimalTransfer(
 }
 
 function checkSame(configuration: ShardConfiguration, expected: ShardConfiguration): void {
-  const [actualJson, expectedJson] = [JSON.stringify(configuration), JSON.stringify(expected)];
-  assertThat(
-    actualJson === expectedJson,
-    `configuration ${expected.number} was ${expectedJson}, and is ${actualJson}`,
-  );
+  const [now, before] = [JSON.stringify(configuration), JSON.stringify(expected)];
+  assertThat(now === before, `configuration ${expected.number} was ${before}, and is ${now}`);
 }

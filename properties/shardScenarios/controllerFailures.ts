@@ -16,10 +16,8 @@ export const joinLeaveWhileDown: ShardScenario = {
   groups: 2,
   run(lab) {
     const { texts, clerks } = setUpStore(lab);
-    for (const [change, group] of [
-      [() => lab.plan.join(1), 1],
-      [() => lab.plan.leave(1), 1],
-    ] as const) {
+    const group = 1;
+    for (const change of [() => lab.plan.join(group), () => lab.plan.leave(group)]) {
       lab.crash(group);
       change();
       const settling = lab.spawn(lab.plan.settling());
@@ -49,16 +47,10 @@ export const recoverController: ShardScenario = {
   },
 };
 
-export const concurrentControllers = concurrentControllersScenario(
-  '5C1',
-  'ConcurrentReliable',
-  false,
-);
-export const concurrentControllersUnreliable = concurrentControllersScenario(
-  '5C2',
-  'ConcurrentUnreliable',
-  true,
-);
+export const concurrentControllers = [
+  concurrentScenario('5C1', 'ConcurrentReliable', false),
+  concurrentScenario('5C2', 'ConcurrentUnreliable', true),
+];
 
 /** A deposed controller's uncommitted change has no effect when it returns. */
 export const partitionControllerJoin: ShardScenario = {
@@ -88,27 +80,17 @@ export const partitionControllerJoin: ShardScenario = {
   },
 };
 
+const unreliableRounds = { rounds: 3, unreliable: true };
+
 export const partitionRecovery = [
-  recoveryScenario('5C4', 'PartitionRecoveryReliableNoClerk', { rounds: 5, unreliable: false }),
-  recoveryScenario('5C5', 'PartitionRecoveryUnreliableNoClerk', { rounds: 3, unreliable: true }),
-  recoveryScenario('5C6', 'PartitionRecoveryReliableClerks', {
-    rounds: 5,
-    unreliable: false,
-    clerks: 5,
-  }),
-  recoveryScenario('5C7', 'PartitionRecoveryUnreliableClerks', {
-    rounds: 3,
-    unreliable: true,
-    clerks: 5,
-  }),
+  recoveryScenario('5C4', 'PartitionRecoveryReliableNoClerk', { rounds: 5 }),
+  recoveryScenario('5C5', 'PartitionRecoveryUnreliableNoClerk', unreliableRounds),
+  recoveryScenario('5C6', 'PartitionRecoveryReliableClerks', { rounds: 5, clerks: 5 }),
+  recoveryScenario('5C7', 'PartitionRecoveryUnreliableClerks', { ...unreliableRounds, clerks: 5 }),
 ];
 
 /** Four controller clients each add and remove their own group for two seconds. */
-function concurrentControllersScenario(
-  row: string,
-  name: string,
-  unreliable: boolean,
-): ShardScenario {
+function concurrentScenario(row: string, name: string, unreliable: boolean): ShardScenario {
   const run = (lab: ShardLab) => {
     const { texts, clerks } = setUpStore(lab);
     const untilMs = lab.nowMs + 2_000;
@@ -135,14 +117,14 @@ function concurrentControllersScenario(
 
 interface RecoveryOptions {
   readonly rounds: number;
-  readonly unreliable: boolean;
+  readonly unreliable?: boolean;
   /** The number of clients that access random keys for a minute meanwhile. */
   readonly clerks?: number;
 }
 
 /** The controller's leader is repeatedly partitioned during changes, and then reconnected. */
 function recoveryScenario(row: string, name: string, options: RecoveryOptions): ShardScenario {
-  const { rounds, unreliable, clerks: count = 0 } = options;
+  const { rounds, unreliable = false, clerks: count = 0 } = options;
   const run = (lab: ShardLab) => {
     const { texts, clerks } = setUpStore(lab);
     const untilMs = lab.nowMs + (count === 0 ? 0 : 60_000);

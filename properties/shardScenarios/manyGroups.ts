@@ -3,8 +3,7 @@ import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
 import { slotOf } from './lab/evenKeys.js';
-import { ExpectedValues } from './lab/expectedValues.js';
-import { ShardClerks } from './lab/shardClerks.js';
+import { writeKeys } from './lab/expectedValues.js';
 import type { ShardLab } from './lab/shardLab.js';
 import { startWorkload } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
@@ -204,10 +203,7 @@ export const manyClerksUnreliable = withClerks('5A14', 'ManyConcurrentClerkUnrel
 /** Sets up a scenario: the first group owns all shards, and all keys are written. */
 export function setUpStore(lab: ShardLab, length = 5) {
   if (lab.controller !== lab.groups[0]) lab.plan.join(0);
-  const clerks = new ShardClerks(lab);
-  const texts = new ExpectedValues(lab, clerks, sixtyKeys);
-  texts.write(length);
-  return { texts, clerks };
+  return writeKeys(lab, sixtyKeys, length);
 }
 
 export function joinAll(lab: ShardLab, groups: readonly number[]): void {

@@ -51,8 +51,7 @@ export const shardScenarios: readonly ShardScenario[] = [
   many.manyClerksUnreliable,
   failures.joinLeaveWhileDown,
   failures.recoverController,
-  failures.concurrentControllers,
-  failures.concurrentControllersUnreliable,
+  ...failures.concurrentControllers,
   failures.partitionControllerJoin,
   ...failures.partitionRecovery,
 ];

@@ -1,8 +1,7 @@
 /** Scenarios in which groups serve only their own shards (rows S1 and S2). */
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys } from './lab/evenKeys.js';
-import { ExpectedValues } from './lab/expectedValues.js';
-import { ShardClerks } from './lab/shardClerks.js';
+import { writeKeys } from './lab/expectedValues.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** When a group is down, only its own keys are unavailable. */
@@ -14,9 +13,7 @@ export const staticShards: ShardScenario = {
     lab.plan.join(0);
     lab.plan.join(1);
     lab.plan.settle();
-    const clerks = new ShardClerks(lab);
-    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
-    texts.write(20);
+    const { texts, clerks } = writeKeys(lab, evenKeys(10), 20);
     texts.check();
     lab.crash(1);
     const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.clerk())));
@@ -38,9 +35,7 @@ export const rejection: ShardScenario = {
     lab.plan.join(0);
     lab.plan.join(1);
     lab.plan.settle();
-    const clerks = new ShardClerks(lab);
-    const texts = new ExpectedValues(lab, clerks, evenKeys(10));
-    texts.write(20);
+    const { texts, clerks } = writeKeys(lab, evenKeys(10), 20);
     const reading = texts.keys.map((key) => lab.spawn(texts.checking(key, clerks.pinnedClerk(0))));
     const count = lab.countFinished(reading);
     assertThat(count === 5, `a group of two has answered for ${count} of 10 keys`);

@@ -62,11 +62,8 @@ export function expiringSums(): Shardable<Add, number, Add, number> {
     tick,
     give({ first, last }, from) {
       const shardItems = items.filter(([shard]) => first <= shard && shard <= last);
-      const remaining = itemsAfter(
-        shardItems,
-        from === undefined ? [first, 0] : (decode(from) as Cursor),
-      );
-      return firstChunkOf(remaining);
+      const cursor: Cursor = from === undefined ? [first, 0] : (decode(from) as Cursor);
+      return firstChunkOf(itemsAfter(shardItems, cursor));
     },
     take(piece) {
       items = [...items, ...(decode(piece) as Item[])];

@@ -75,17 +75,14 @@ const sumsModel: Model<number, Add | undefined, number> = {
   step: (sum, add, output) => runningSum.step(sum, add?.by, output),
   key: (add) => String(add?.shard),
   answer: (sum, add) => runningSum.answer!(sum, add?.by),
-  mayAnswer: (sum, add, output, between) =>
-    runningSum.mayAnswer!(
-      sum,
-      add?.by,
-      output,
-      between.map((other) => other?.by),
-    ),
+  mayAnswer(sum, add, output, between) {
+    const addends = between.map((other) => other?.by);
+    return runningSum.mayAnswer!(sum, add?.by, output, addends);
+  },
 };
 
 /** Per-group invariants: only that replicas agree. The single-cluster search checks the rest. */
-const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
+export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 export const shardLaws: readonly GroupsLaw[] = [
   oneOwner(shardView),

@@ -2,11 +2,7 @@
 import * as fc from 'fast-check';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import type { FaultKind } from '../../sim/faults/fault.js';
-import type {
-  GroupLoadItem,
-  GroupsSchedule,
-  GroupWindow,
-} from '../../sim/groups/groupsSchedule.js';
+import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import {
   arbitrarySketch,
   type FaultSketch,
@@ -31,16 +27,8 @@ const leaderFaultKinds = [
 ] satisfies readonly FaultKind[];
 /** The other faults. None of them requires an operator to repair a server. */
 const otherFaultKinds = [
-  ...([
-    'crashLoop',
-    'stall',
-    'outOfMemory',
-    'partition',
-    'deafen',
-    'mute',
-    'clog',
-    'flap',
-  ] as const),
+  ...(['crashLoop', 'stall', 'outOfMemory'] as const),
+  ...(['partition', 'deafen', 'mute', 'clog', 'flap'] as const),
   ...(['loss', 'delay', 'duplication', 'replay', 'slowDisk', 'stallDisk', 'sluggish'] as const),
 ] satisfies readonly FaultKind[];
 
@@ -134,8 +122,8 @@ function cutOff() {
   return fc.record({ at: randomTime(), dur, group: fc.nat(2), midst: midMoveTime() });
 }
 
-/** Half of the faults hit the leader, which runs the moves. */
-function windowOf(drawn: FaultSketch, group: string, kinds: readonly SketchedKind[]): GroupWindow {
+/** Half of the faults hit the leader, which runs moves and recovers transactions. */
+export function windowOf(drawn: FaultSketch, group: string, kinds: readonly SketchedKind[]) {
   const server = drawn.ms % 2 === 0 ? 'leader' : drawn.server;
   return { ...faultWindow({ ...drawn, server }, kinds), group };
 }
@@ -194,7 +182,7 @@ function resolveMidMoveTime(
 }
 
 /** Picks a group by an index modulo the number of groups. */
-function pickGroup(groups: readonly string[], index: number): string {
+export function pickGroup(groups: readonly string[], index: number): string {
   return groups[index % groups.length]!;
 }
 

@@ -5,15 +5,11 @@ import { sharded } from '../../services/shards/sharded.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../sim/groups/groupsLaw.js';
 import type { GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { type GroupServer, SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
-import type { Law } from '../../sim/law.js';
 import type { Run } from '../../sim/run.js';
 import type { ListStep, ListValue } from '../../sim/transactions/transaction.js';
-import { snapshotsAgree } from '../laws/clients/snapshotsAgree.js';
-import { equalState } from '../laws/raft/equalState.js';
-import { stateMachineSafety } from '../laws/raft/stateMachineSafety.js';
 import { allOrNothing, type TransactionView } from '../laws/transactions/allOrNothing.js';
 import { strictSerializability } from '../laws/transactions/strictSerializability.js';
-import { shardDirections } from '../shards/playShards.js';
+import { perGroupLaws, shardDirections } from '../shards/playShards.js';
 import { listShardCount, listShardOf, shardedLists, transactionOf } from './shardedLists.js';
 import { TransactionClients, type TransactionRequest } from './transactionClients.js';
 
@@ -22,9 +18,6 @@ export interface TransactionsCase {
   readonly schedule: GroupsSchedule;
   readonly seed: number;
 }
-
-/** Per-group invariants: only that replicas agree. The single-cluster search checks the rest. */
-const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 const stepsOf = ({ command }: GroupLoadItem) => (command as Partial<TransactionRequest>)?.steps;
 
@@ -89,10 +82,7 @@ function observerLaw(
     get sometimes() {
       return sometimes();
     },
-    appliedIn(applied) {
-      onApplied(applied);
-      return undefined;
-    },
+    appliedIn: (applied) => void onApplied(applied),
   };
   return { name: 'Noted', sentence: '', watch: () => watch };
 }

@@ -1,20 +1,12 @@
 /** Generates random schedules with transactions, coordinator crashes, shard moves and faults. */
+
 import * as fc from 'fast-check';
 import type { FaultKind } from '../../sim/faults/fault.js';
-import type {
-  CutOff,
-  GroupLoadItem,
-  GroupsSchedule,
-  GroupWindow,
-} from '../../sim/groups/groupsSchedule.js';
+import type { CutOff, GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import type { ListStep } from '../../sim/transactions/transaction.js';
-import {
-  arbitrarySketch,
-  type FaultSketch,
-  faultWindow,
-  type SketchedKind,
-} from '../search/faultSketches.js';
+import { arbitrarySketch, type SketchedKind } from '../search/faultSketches.js';
 import { moveCommand } from '../shards/playShards.js';
+import { pickGroup, windowOf } from '../shards/shardSchedules.js';
 import { allReads } from './playTransactions.js';
 import { listShardCount } from './shardedLists.js';
 import type { TransactionRequest } from './transactionClients.js';
@@ -55,42 +47,31 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
       cutOffs: fc.array(cutOff(), { maxLength: 2 }),
       snapshotAfterEntries: fc.constantFrom(500_000, 5, 20),
     })
-    .map(
-      ({
-        groups: count,
+    .map(({ groups: count, servers, wishes, moves, among, windows, cutOffs, ...settings }) => {
+      const groups = names.slice(0, count);
+      const load = [
+        ...initialMoves(groups),
+        ...moves.map((item) => moveItem(item, groups)),
+        ...transactionLoad(wishes),
+      ];
+      return {
+        groups,
         servers,
-        wishes: sketches,
-        moves,
-        among: faultKinds,
-        windows,
-        cutOffs,
-        ...settings
-      }) => {
-        const groups = names.slice(0, count);
-        const load = [
-          ...initialMoves(groups),
-          ...moves.map((item) => moveItem(item, groups)),
-          ...transactionLoad(sketches),
-        ];
-        return {
-          groups,
-          servers,
-          forMs,
-          quietMs,
-          settings,
-          windows: windows.map((item) => windowOf(item, groups, faultKinds)),
-          load: [...load, lastRead].sort((a, b) => a.at - b.at),
-          deviations: [],
-          cutOffs: cutOffs.map(({ group, ...rest }) => ({
-            ...rest,
-            group: pickGroup(groups, group),
-          })),
-        };
-      },
-    );
+        forMs,
+        quietMs,
+        settings,
+        windows: windows.map(({ sketch, group }) =>
+          windowOf(sketch, pickGroup(groups, group), among),
+        ),
+        load: [...load, lastRead].sort((a, b) => a.at - b.at),
+        deviations: [],
+        cutOffs: cutOffs.map(({ group, ...rest }) => ({
+          ...rest,
+          group: pickGroup(groups, group),
+        })),
+      };
+    });
 }
-
-const pickGroup = (groups: readonly string[], index: number) => groups[index % groups.length]!;
 
 /** Half of the times fall into short bursts, so that transactions overlap. */
 function randomTime(): fc.Arbitrary<number> {
@@ -99,16 +80,11 @@ function randomTime(): fc.Arbitrary<number> {
 }
 
 function transactionSketch() {
+  const step = fc.record({ shard: fc.nat(listShardCount - 1), isRead: fc.boolean() });
   const common = {
     at: randomTime(),
     client: fc.nat(5),
-    steps: fc.array(
-      fc.record({
-        shard: fc.nat(listShardCount - 1),
-        isRead: fc.boolean(),
-      }) as fc.Arbitrary<StepSketch>,
-      { minLength: 1, maxLength: 5 },
-    ),
+    steps: fc.array(step, { minLength: 1, maxLength: 5 }),
   };
   const single = fc.record({
     ...common,
@@ -173,12 +149,8 @@ function initialMoves(groups: readonly string[]): GroupLoadItem[] {
 }
 
 function move() {
-  return fc.record({
-    at: randomTime(),
-    shard: fc.nat(listShardCount - 1),
-    from: fc.nat(2),
-    to: fc.nat(2),
-  });
+  const shard = fc.nat(listShardCount - 1);
+  return fc.record({ at: randomTime(), shard, from: fc.nat(2), to: fc.nat(2) });
 }
 
 /** A move request, which the group rejects if it does not own the shard. */
@@ -192,14 +164,4 @@ function moveItem(
 
 function cutOff(): fc.Arbitrary<Omit<CutOff, 'group'> & { readonly group: number }> {
   return fc.record({ at: randomTime(), dur: fc.integer({ min: 1, max: 800 }), group: fc.nat(2) });
-}
-
-/** Half of the faults hit the leader, which runs the recovery coordinator. */
-function windowOf(
-  { sketch: drawn, group }: { readonly sketch: FaultSketch; readonly group: number },
-  groups: readonly string[],
-  faultKinds: readonly SketchedKind[],
-): GroupWindow {
-  const server = drawn.ms % 2 === 0 ? 'leader' : drawn.server;
-  return { ...faultWindow({ ...drawn, server }, faultKinds), group: pickGroup(groups, group) };
 }

@@ -10,9 +10,7 @@ export function resultOf<T = void>(operation: (done: Done<T>) => void): Promise<
 
 /** Runs a callback-style operation. Resolves with its error, or with undefined if it succeeds. */
 export function errorOf<T>(operation: (done: Done<T>) => void): Promise<Error | undefined> {
-  return new Promise((resolve) => {
-    operation((error) => resolve(error));
-  });
+  return new Promise((resolve) => operation((error) => resolve(error)));
 }
 
 /** Returns an error's `code`, such as `ENOENT`. */
@@ -24,6 +22,15 @@ export function codeOf(error: Error | undefined): string | undefined {
 /** Throws unless `condition` is true. `expectation` describes the condition in the error. */
 export function check(condition: boolean, expectation: string): asserts condition {
   if (!condition) throw new Error(`does not hold: ${expectation}`);
+}
+
+/** Throws unless `holds` is true of every item. */
+export function checkAll<T>(
+  items: Iterable<T>,
+  holds: (item: T, index: number) => boolean,
+  expectation: string,
+): void {
+  check([...items].every(holds), expectation);
 }
 
 export function encodeUtf8(text: string): Uint8Array {

@@ -6,8 +6,16 @@ import type {
   ReadableFile,
   Release,
 } from '../../actors/store/disk.js';
-import { check, codeOf, decodeUtf8, encodeUtf8, errorOf, resultOf } from './contractHelpers.js';
-import { type DiskUnderTest, fileContent, fileNames } from './diskUnderTest.js';
+import {
+  check,
+  checkAll,
+  codeOf,
+  decodeUtf8,
+  encodeUtf8,
+  errorOf,
+  resultOf,
+} from './contractHelpers.js';
+import { type DiskUnderTest, fileContent, fileNames, fileText } from './diskUnderTest.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 
 const wholeFileTests: ContractTests<DiskUnderTest> = {
@@ -22,19 +30,14 @@ const wholeFileTests: ContractTests<DiskUnderTest> = {
     await resultOf((done) => disk.replace('identity', encodeUtf8('a long first text'), done));
     await resultOf((done) => disk.replace('identity', encodeUtf8('second'), done));
     const reopened = await reopen();
-    check(
-      decodeUtf8(await fileContent(reopened, 'identity')) === 'second',
-      'the content is replaced',
-    );
+    check((await fileText(reopened, 'identity')) === 'second', 'the content is replaced');
     check(String(await fileNames(reopened)) === 'identity', 'no temporary file remains');
   },
 
   async 'replaces a file with empty content'({ disk, reopen }) {
     await resultOf((done) => disk.replace('empty', new Uint8Array(0), done));
-    check(
-      (await fileContent(await reopen(), 'empty')).length === 0,
-      'the file exists and is empty',
-    );
+    const bytes = await fileContent(await reopen(), 'empty');
+    check(bytes.length === 0, 'the file exists and is empty');
   },
 
   async 'removes a file durably'({ disk, reopen }) {
@@ -50,10 +53,8 @@ const wholeFileTests: ContractTests<DiskUnderTest> = {
 const folderLockTests: ContractTests<DiskUnderTest> = {
   async 'is held by one owner at a time'({ disk }) {
     const error = await errorOf<Release>((done) => disk.prepare(done));
-    check(
-      codeOf(error) === 'RAFT_STORE_LOCKED',
-      `rejected with RAFT_STORE_LOCKED, not ${String(error)}`,
-    );
+    const isLocked = codeOf(error) === 'RAFT_STORE_LOCKED';
+    check(isLocked, `rejected with RAFT_STORE_LOCKED, not ${String(error)}`);
     check(error?.message.includes(disk.place) === true, 'the message names the folder');
     check(!error!.message.includes('\n'), 'the message is one line');
   },
@@ -62,7 +63,7 @@ const folderLockTests: ContractTests<DiskUnderTest> = {
     await resultOf((done) => disk.replace('identity', encodeUtf8('kept'), done));
     await new Promise<void>((resolve) => release(resolve));
     await resultOf<Release>((done) => disk.prepare(done));
-    check(decodeUtf8(await fileContent(disk, 'identity')) === 'kept', 'the file is intact');
+    check((await fileText(disk, 'identity')) === 'kept', 'the file is intact');
   },
 
   async 'stays with its new owner if a former owner releases it again'({ disk, release }) {
@@ -93,7 +94,7 @@ const errorCodeTests: ContractTests<DiskUnderTest> = {
     await resultOf((done) => disk.replace('log', encodeUtf8('dear'), done));
     const code = codeOf(await errorOf((done) => disk.create('log', 100, done)));
     check(code === 'EEXIST', `EEXIST, not ${code}`);
-    check(decodeUtf8(await fileContent(disk, 'log')) === 'dear', 'the file is intact');
+    check((await fileText(disk, 'log')) === 'dear', 'the file is intact');
   },
 };
 
@@ -121,10 +122,8 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
   async 'makes a write visible as soon as it completes'({ disk }) {
     const file = await resultOf<DiskFile>((done) => disk.create('log', 100, done));
     await resultOf((done) => file.write(10, encodeUtf8('seen'), done));
-    check(
-      decodeUtf8((await fileContent(disk, 'log')).subarray(10, 14)) === 'seen',
-      'the write can be read',
-    );
+    const bytes = await fileContent(disk, 'log');
+    check(decodeUtf8(bytes.subarray(10, 14)) === 'seen', 'the write can be read');
   },
 
   async 'overwrites a range without changing the bytes around it'({ disk, reopen }) {
@@ -133,10 +132,7 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
       await resultOf((done) => file.write(0, encodeUtf8(text), done));
       await resultOf((done) => file.sync(done));
     }
-    check(
-      decodeUtf8(await fileContent(await reopen(), 'log')) === 'abc3456789',
-      'the tail is intact',
-    );
+    check((await fileText(await reopen(), 'log')) === 'abc3456789', 'the tail is intact');
   },
 
   async 'extends a file on a write past its end'({ disk, reopen }) {
@@ -157,10 +153,7 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
     await resultOf((done) => file.sync(done));
     const bytes = await fileContent(await reopen(), 'log');
     check(bytes.length === 100 + large.length, 'the file has the full length');
-    check(
-      large.every((byte, i) => byte === bytes[100 + i]),
-      'every byte matches',
-    );
+    checkAll(large, (byte, i) => byte === bytes[100 + i], 'every byte matches');
   },
 
   async 'opens an existing file for writing'({ disk, reopen }) {
@@ -169,10 +162,8 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
     await resultOf((done) => file.write(0, encodeUtf8('again'), done));
     await resultOf((done) => file.sync(done));
     await resultOf((done) => file.close(done));
-    check(
-      decodeUtf8((await fileContent(await reopen(), 'log')).subarray(0, 5)) === 'again',
-      'it is saved',
-    );
+    const bytes = await fileContent(await reopen(), 'log');
+    check(decodeUtf8(bytes.subarray(0, 5)) === 'again', 'it is saved');
   },
 };
 
@@ -183,10 +174,7 @@ const growingFileTests: ContractTests<DiskUnderTest> = {
     await resultOf((done) => file.commit('whole', done));
     check(String(await fileNames(disk)) === 'whole', 'only the final name exists');
     const reopened = await reopen();
-    check(
-      decodeUtf8(await fileContent(reopened, 'whole')) === 'one two',
-      'the content survives a crash',
-    );
+    check((await fileText(reopened, 'whole')) === 'one two', 'the content survives a crash');
     check(String(await fileNames(reopened)) === 'whole', 'no other file exists');
   },
 
@@ -194,13 +182,13 @@ const growingFileTests: ContractTests<DiskUnderTest> = {
     await resultOf((done) => disk.replace('whole', encodeUtf8('a longer text than that'), done));
     const file = await growFile(disk, 'part', 'new');
     await resultOf((done) => file.commit('whole', done));
-    check(decodeUtf8(await fileContent(await reopen(), 'whole')) === 'new', 'replaced');
+    check((await fileText(await reopen(), 'whole')) === 'new', 'replaced');
   },
 
   async 'do not replace a file before they are committed'({ disk, reopen }) {
     await resultOf((done) => disk.replace('whole', encodeUtf8('old'), done));
     await growFile(disk, 'part', 'new');
-    check(decodeUtf8(await fileContent(await reopen(), 'whole')) === 'old', 'the old file remains');
+    check((await fileText(await reopen(), 'whole')) === 'old', 'the old file remains');
   },
 
   async 'leave nothing behind when abandoned'({ disk, reopen }) {
@@ -221,10 +209,7 @@ const growingFileTests: ContractTests<DiskUnderTest> = {
     check((await fileContent(reopened, 'a')).length === 0, 'the empty file is empty');
     const bytes = await fileContent(reopened, 'b');
     check(bytes.length === 2_800_000, 'the large file is complete');
-    check(
-      bytes.every((byte, i) => byte === (i % 700_000) % 251),
-      'every byte matches',
-    );
+    checkAll(bytes, (byte, i) => byte === (i % 700_000) % 251, 'every byte matches');
   },
 
   async 'fail with EEXIST if their temporary name exists'({ disk }) {

@@ -1,6 +1,6 @@
 /** The subject of the disk contract, and helpers that read its files. */
 import type { Disk, Release } from '../../actors/store/disk.js';
-import { resultOf } from './contractHelpers.js';
+import { decodeUtf8, resultOf } from './contractHelpers.js';
 
 /** A prepared, empty disk, and a way to reopen it after a crash. */
 export interface DiskUnderTest {
@@ -24,4 +24,8 @@ export function fileContent(disk: Disk, name: string): Promise<Uint8Array> {
 
 export function fileNames(disk: Disk): Promise<readonly string[]> {
   return resultOf((done) => disk.list(done));
+}
+
+export async function fileText(disk: Disk, name: string): Promise<string> {
+  return decodeUtf8(await fileContent(disk, name));
 }

@@ -6,14 +6,12 @@ import type {
   SnapshotWriter,
 } from '../../actors/store/logStore.js';
 import { entryKinds } from '../../machines/entry.js';
-import { check, codeOf, errorOf, resultOf } from './contractHelpers.js';
+import { check, checkAll, codeOf, errorOf, resultOf } from './contractHelpers.js';
 import {
   appendDurably,
-  bootstrapError,
   bootstrapStore,
   checkRecovered,
   closeStore,
-  emptyState,
   entriesWrite,
   identity,
   openAndBootstrap,
@@ -29,7 +27,7 @@ const bootstrapTests: ContractTests<LogStoreUnderTest> = {
   async 'is empty before it is bootstrapped'({ store }) {
     const recovered = await openStore(store);
     check(recovered.identity === undefined, 'no identity');
-    checkRecovered(recovered, { ...emptyState, identity: undefined });
+    checkRecovered(recovered, { identity: undefined });
   },
 
   async 'is not bootstrapped by being opened'({ store, reopen }) {
@@ -40,30 +38,26 @@ const bootstrapTests: ContractTests<LogStoreUnderTest> = {
   async 'keeps the identity, term and initial entries'({ store, reopen }) {
     const entries = [textEntry(1, 1, 'first', 'configuration')];
     await openStore(store);
-    await bootstrapStore(store, identity, 1, entries);
-    checkRecovered(await openStore(await reopen()), {
-      ...emptyState,
-      identity,
-      currentTerm: 1,
-      entries,
-    });
+    await bootstrapStore(store, 1, entries);
+    checkRecovered(await openStore(await reopen()), { currentTerm: 1, entries });
   },
 
   async 'may be bootstrapped without entries, and written to later'({ store, reopen }) {
     await openStore(store);
-    await bootstrapStore(store, identity, 0, []);
+    await bootstrapStore(store, 0, []);
     await appendDurably(store, [entriesWrite(1, [textEntry(1, 1, 'a')])]);
     const recovered = await openStore(await reopen());
-    checkRecovered(recovered, { ...emptyState, identity, entries: [textEntry(1, 1, 'a')] });
+    checkRecovered(recovered, { entries: [textEntry(1, 1, 'a')] });
   },
 
   async 'rejects a second bootstrap'({ store, reopen }) {
     await openAndBootstrap(store);
     const reopened = await reopen();
     await openStore(reopened);
-    const error = await bootstrapError(reopened, { ...identity, storeId: 'store-2' });
+    const other = { ...identity, storeId: 'store-2' };
+    const error = await new Promise((resolve) => reopened.found(other, 0, [], resolve));
     check(error !== undefined, 'the second bootstrap is rejected');
-    checkRecovered(await openStore(await reopen()), { ...emptyState, identity });
+    checkRecovered(await openStore(await reopen()));
   },
 };
 
@@ -78,7 +72,7 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
     }));
     await openAndBootstrap(store);
     await appendDurably(store, [entriesWrite(1, all)]);
-    checkRecovered(await openStore(await reopen()), { ...emptyState, identity, entries: all });
+    checkRecovered(await openStore(await reopen()), { entries: all });
   },
 
   async 'keeps payloads unchanged, including empty ones'({ store, reopen }) {
@@ -89,24 +83,19 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
     ];
     await openAndBootstrap(store);
     await appendDurably(store, [entriesWrite(1, all)]);
-    checkRecovered(await openStore(await reopen()), { ...emptyState, identity, entries: all });
+    checkRecovered(await openStore(await reopen()), { entries: all });
   },
 
   async 'keeps a vote without entries'({ store, reopen }) {
     await openAndBootstrap(store);
     await appendDurably(store, [voteWrite(1, 7, 's2')]);
-    checkRecovered(await openStore(await reopen()), {
-      ...emptyState,
-      identity,
-      currentTerm: 7,
-      votedFor: 's2',
-    });
+    checkRecovered(await openStore(await reopen()), { currentTerm: 7, votedFor: 's2' });
   },
 
   async 'clears the vote in a new term'({ store, reopen }) {
     await openAndBootstrap(store);
     await appendDurably(store, [voteWrite(1, 7, 's2'), voteWrite(2, 8, undefined)]);
-    checkRecovered(await openStore(await reopen()), { ...emptyState, identity, currentTerm: 8 });
+    checkRecovered(await openStore(await reopen()), { currentTerm: 8 });
   },
 
   async 'does not change term or vote on a write of entries'({ store, reopen }) {
@@ -121,11 +110,7 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
     const old = [1, 2, 3, 4].map((index) => textEntry(index, 1, `old ${index}`));
     const other = [textEntry(2, 2, 'new')];
     await appendDurably(store, [entriesWrite(1, old), entriesWrite(2, other)]);
-    checkRecovered(await openStore(await reopen()), {
-      ...emptyState,
-      identity,
-      entries: [old[0]!, ...other],
-    });
+    checkRecovered(await openStore(await reopen()), { entries: [old[0]!, ...other] });
   },
 
   async 'continues the log after each reopening'({ store, reopen }) {
@@ -139,12 +124,7 @@ const writeTests: ContractTests<LogStoreUnderTest> = {
     await appendDurably(third, [voteWrite(1, 5, 's1')]);
     const expected = [textEntry(1, 1, 'a'), textEntry(2, 1, 'b')];
     const votes = { currentTerm: 5, votedFor: 's1' };
-    checkRecovered(await openStore(await reopen()), {
-      ...emptyState,
-      identity,
-      entries: expected,
-      ...votes,
-    });
+    checkRecovered(await openStore(await reopen()), { entries: expected, ...votes });
   },
 
   async 'remembers the latest store id of each peer'({ store, reopen }) {
@@ -169,8 +149,9 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
       acknowledged,
     );
     check(acknowledged.at(-1) === 100, 'the last write is acknowledged');
-    check(
-      acknowledged.every((number, i) => i === 0 || number > acknowledged[i - 1]!),
+    checkAll(
+      acknowledged,
+      (number, i) => i === 0 || number > acknowledged[i - 1]!,
       `in order: ${String(acknowledged)}`,
     );
   },
@@ -185,12 +166,7 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
       entriesWrite(5, [textEntry(3, 3, 'd')]),
     ]);
     const expected = [textEntry(1, 1, 'a'), textEntry(2, 2, 'c'), textEntry(3, 3, 'd')];
-    checkRecovered(await openStore(await reopen()), {
-      ...emptyState,
-      identity,
-      currentTerm: 3,
-      entries: expected,
-    });
+    checkRecovered(await openStore(await reopen()), { currentTerm: 3, entries: expected });
   },
 
   async 'acknowledges no write before it is durable'({ store, reopen }) {
@@ -204,11 +180,7 @@ const durabilityTests: ContractTests<LogStoreUnderTest> = {
       });
     });
     store.append(first);
-    checkRecovered(await openStore(await reopened), {
-      ...emptyState,
-      identity,
-      entries: first.entries,
-    });
+    checkRecovered(await openStore(await reopened), { entries: first.entries });
   },
 
   async 'acknowledges an empty write'({ store }) {

@@ -7,8 +7,9 @@ import { check, encodeUtf8, resultOf } from './contractHelpers.js';
 /** The identity of the stores under test. */
 export const identity: Identity = { clusterId: 'cluster', serverId: 's1', storeId: 'store-1' };
 
-/** The state of a store that was bootstrapped without entries, except for its identity. */
-export const emptyState: Omit<Recovered, 'identity'> = {
+/** The state of a store that was bootstrapped without entries. */
+const emptyState: Recovered = {
+  identity,
   currentTerm: 0,
   votedFor: undefined,
   snapshot: undefined,
@@ -43,33 +44,17 @@ export function openStore(store: LogStore): Promise<Recovered> {
   return resultOf((done) => store.open(done));
 }
 
-/** Bootstraps a store. Resolves with the error, or with undefined on success. */
-export function bootstrapError(
-  store: LogStore,
-  storeIdentity: Identity,
-  term = 0,
-  initialEntries: readonly Entry[] = [],
-): Promise<Error | undefined> {
-  return new Promise((resolve) => {
-    store.found(storeIdentity, term, initialEntries, resolve);
-  });
-}
-
 /** Bootstraps a store. Rejects on error. */
-export async function bootstrapStore(
-  store: LogStore,
-  storeIdentity: Identity,
-  term: number,
-  initialEntries: readonly Entry[],
-): Promise<void> {
-  const error = await bootstrapError(store, storeIdentity, term, initialEntries);
-  if (error !== undefined) throw error;
+export function bootstrapStore(store: LogStore, term: number, entries: readonly Entry[]) {
+  return resultOf((done) =>
+    store.found(identity, term, entries, (error) => done(error, undefined)),
+  );
 }
 
 /** Opens a store and bootstraps it with term 0 and no entries. */
 export async function openAndBootstrap(store: LogStore): Promise<void> {
   await openStore(store);
-  await bootstrapStore(store, identity, 0, []);
+  await bootstrapStore(store, 0, []);
 }
 
 /** Appends `writes` and waits until the last is durable. */
@@ -92,14 +77,13 @@ export function appendDurably(
 }
 
 export function closeStore(store: LogStore): Promise<void> {
-  return new Promise((resolve) => {
-    store.close(resolve);
-  });
+  return new Promise((resolve) => store.close(resolve));
 }
 
-/** Checks that a store recovered the expected state. */
-export function checkRecovered(actual: Recovered, expected: Recovered): void {
-  const [actualText, expectedText] = [comparableText(actual), comparableText(expected)];
+/** Checks a recovered state. Omitted fields must be as after a bootstrap without entries. */
+export function checkRecovered(actual: Recovered, expected: Partial<Recovered> = {}): void {
+  const actualText = comparableText(actual);
+  const expectedText = comparableText({ ...emptyState, ...expected });
   check(actualText === expectedText, `found ${actualText} instead of ${expectedText}`);
 }
 

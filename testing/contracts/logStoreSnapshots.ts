@@ -7,14 +7,12 @@ import type {
   Write,
 } from '../../actors/store/logStore.js';
 import type { LogBase } from '../../machines/log.js';
-import { check, decodeUtf8, encodeUtf8, errorOf, resultOf } from './contractHelpers.js';
+import { check, checkAll, decodeUtf8, encodeUtf8, errorOf, resultOf } from './contractHelpers.js';
 import {
   appendDurably,
   checkRecovered,
   closeStore,
-  emptyState,
   entriesWrite,
-  identity,
   openAndBootstrap,
   openStore,
   textEntry,
@@ -71,7 +69,7 @@ export const snapshotTests: ContractTests<LogStoreUnderTest> = {
     const error = await errorOf((done) => writer.commit(done));
     check(error !== undefined, 'an abandoned snapshot cannot be committed');
     await closeStore(store);
-    checkRecovered(await openStore(await reopen()), { ...emptyState, identity });
+    checkRecovered(await openStore(await reopen()));
   },
 
   async 'are kept if they are abandoned after the commit'({ store }) {
@@ -134,7 +132,7 @@ export const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
     await writeSnapshot(store, baseAt(20, 2), 'from the leader');
     await appendDurably(store, [{ ...voteWrite(6, 2, undefined), base: baseAt(20, 2) }]);
     const reopened = await reopen();
-    const expected = { ...emptyState, identity, currentTerm: 2 };
+    const expected = { currentTerm: 2 };
     checkRecovered(await openStore(reopened), {
       ...expected,
       snapshot: baseAt(20, 2),
@@ -153,8 +151,6 @@ export const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
     await appendDurably(store, [{ ...entriesWrite(6, newEntries), base: baseAt(3, 2) }]);
     const recovered = await openStore(await reopen());
     checkRecovered(recovered, {
-      ...emptyState,
-      identity,
       currentTerm: 2,
       snapshot: baseAt(3, 2),
       base: baseAt(3, 2),
@@ -249,8 +245,9 @@ export const compactionTests: ContractTests<LogStoreUnderTest> = {
     await closeStore(store);
     const recovered = await openStore(await reopen());
     checkSnapshotAndLog(recovered, 20, 30);
-    check(
-      recovered.entries.every(({ index, term }) => term === (index < 12 ? 1 : 2)),
+    checkAll(
+      recovered.entries,
+      ({ index, term }) => term === (index < 12 ? 1 : 2),
       'the new entries are kept',
     );
   },

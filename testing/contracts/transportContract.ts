@@ -1,13 +1,14 @@
 /** The contract suite for `Transport` implementations, built-in or custom, for any test runner. */
 import type { Transport, TransportNotice } from '../../actors/transport/transport.js';
 import type { Message } from '../../machines/messages.js';
-import { check } from './contractHelpers.js';
+import { check, checkAll } from './contractHelpers.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
 import { responseTests, streamClosingTests } from './transportForwarding.js';
 import { joiningTests, reachTests } from './transportMembership.js';
 import {
   awaitConnection,
   closeTransport,
+  collect,
   eventually,
   heartbeat,
   openPair,
@@ -20,7 +21,7 @@ const messageTests: ContractTests<TransportPair> = {
     await openPair(pair);
     const { a, b } = pair;
     await awaitConnection(a, 'a', b, 'b');
-    const arrived = collectMessages(b);
+    const arrived = collect(b.messages$);
     const sent: Message = { ...heartbeat('a', 7), entries: [entryOf(41), entryOf(42)] };
     a.send('b', 0, sent);
     await eventually(() => arrived.length > 0, 'the message arrives');
@@ -30,23 +31,18 @@ const messageTests: ContractTests<TransportPair> = {
       toJson(m)
         .split(/(?=[,{}])/)
         .sort();
-    check(
-      String(fields(arrived[0]!)) === String(fields(sent)),
-      `it arrived as ${toJson(arrived[0]!)}`,
-    );
+    const received = arrived[0]!;
+    check(String(fields(received)) === String(fields(sent)), `it arrived as ${toJson(received)}`);
   },
 
   async 'preserves message order on a lossless link'(pair) {
     await openPair(pair);
     await awaitConnection(pair.a, 'a', pair.b, 'b');
-    const arrived = collectMessages(pair.b);
+    const arrived = collect(pair.b.messages$);
     const count = 1_000;
     for (let term = 1; term <= count; term++) pair.a.send('b', 0, heartbeat('a', term));
     await eventually(() => arrived.length === count, 'all messages arrive');
-    check(
-      arrived.every((message, i) => message.term === i + 1),
-      'messages arrive in order',
-    );
+    checkAll(arrived, (message, i) => message.term === i + 1, 'messages arrive in order');
   },
 
   async 'delivers nothing inside the call that sends'(pair) {
@@ -94,7 +90,7 @@ const messageTests: ContractTests<TransportPair> = {
     await openPair(pair);
     const { a, b } = pair;
     await awaitConnection(a, 'a', b, 'b');
-    const arrived = collectMessages(b);
+    const arrived = collect(b.messages$);
     a.send('b', 1, heartbeat('a', 1_000));
     a.send('b', 0, heartbeat('a', 1_001));
     await eventually(() => arrived.length > 0, 'the message for group 0 arrives');
@@ -107,7 +103,7 @@ const closingTests: ContractTests<TransportPair> = {
     await openPair(pair);
     const { a, b } = pair;
     await awaitConnection(b, 'b', a, 'a');
-    const arrived = collectMessages(a);
+    const arrived = collect(a.messages$);
     let notices = 0;
     a.notices$.subscribe(() => notices++);
     b.send('a', 0, heartbeat('b', 1));
@@ -144,23 +140,18 @@ const closingTests: ContractTests<TransportPair> = {
 const handshakeTests: ContractTests<TransportPair> = {
   async 'reports the store id of a peer on first contact'(pair) {
     const storeId = pair.options('b').storeId;
-    const noticesBySide: Record<'a' | 'b', TransportNotice[]> = { a: [], b: [] };
-    pair.a.notices$.subscribe((notice) => noticesBySide.a.push(notice));
-    pair.b.notices$.subscribe((notice) => noticesBySide.b.push(notice));
+    const [noticesOfA, noticesOfB] = [collect(pair.a.notices$), collect(pair.b.notices$)];
     await openPair(pair, { a: { knownStores: { b: storeId } } });
     await awaitConnection(pair.a, 'a', pair.b, 'b');
     await awaitConnection(pair.b, 'b', pair.a, 'a');
-    await eventually(
-      () => noticesBySide.b.some((notice) => notice.type === 'metStore'),
-      'b meets a',
-    );
+    await eventually(() => noticesOfB.some((notice) => notice.type === 'metStore'), 'b meets a');
     const stores = (notices: TransportNotice[]) => notices.filter((n) => n.type === 'metStore');
     const expected = [{ type: 'metStore', serverId: 'a', storeId: pair.options('a').storeId }];
     check(
-      JSON.stringify(stores(noticesBySide.b)) === JSON.stringify(expected),
+      JSON.stringify(stores(noticesOfB)) === JSON.stringify(expected),
       'b is notified of a once',
     );
-    check(stores(noticesBySide.a).length === 0, 'a is not notified, since it already knew b');
+    check(stores(noticesOfA).length === 0, 'a is not notified, since it already knew b');
   },
 
   async 'rejects a server of another cluster'(pair) {
@@ -195,29 +186,14 @@ async function testRejection(
     return reasons.some((reason) => expected.test(reason));
   }, `a notice that matches ${expected}`);
   check(deliveredCount === 0, 'nothing gets through');
-  check(
-    reasons.every((reason) => !reason.includes('\n')),
-    'a reason is one line',
-  );
-}
-
-function collectMessages(transport: Transport): Message[] {
-  const messages: Message[] = [];
-  transport.messages$.subscribe((message) => messages.push(message));
-  return messages;
+  checkAll(reasons, (reason) => !reason.includes('\n'), 'a reason is one line');
 }
 
 function entryOf(index: number) {
   const bytes = Uint8Array.of(index, 0, 255);
   const session = { sessionId: 3, sequence: 2, firstUnacknowledged: 1 };
-  return {
-    index,
-    term: 7,
-    kind: 'command',
-    stampMs: 1_700_000_000_000,
-    ...session,
-    bytes,
-  } as const;
+  const stampMs = 1_700_000_000_000;
+  return { index, term: 7, kind: 'command', stampMs, ...session, bytes } as const;
 }
 
 /**

@@ -2,16 +2,12 @@
  * Contract tests for request forwarding. A transport must respond to each request exactly once, and
  * may report `unknown` only for a request that might have been executed.
  */
-import type {
-  ForwardAnswer,
-  Forwarded,
-  ForwardStream,
-  Transport,
-} from '../../actors/transport/transport.js';
-import { check } from './contractHelpers.js';
+import type { ForwardAnswer, Forwarded, ForwardStream } from '../../actors/transport/transport.js';
+import { check, checkAll } from './contractHelpers.js';
 import type { ContractTests } from './runner.js';
 import {
   closeTransport,
+  collect,
   eventually,
   openPair,
   sessionlessRequest,
@@ -29,12 +25,10 @@ export const responseTests: ContractTests<TransportPair> = {
     for (let i = 0; i < count; i++)
       responses.push(sendRequest(stream, i % 2 === 0 ? 'command' : 'query', i));
     await eventually(() => arrived.length === count, 'all requests arrive');
-    check(
-      arrived.every(({ bytes }, i) => bytes[0] === i),
-      'requests arrive in order',
-    );
-    check(
-      arrived.every(({ kind }, i) => kind === (i % 2 === 0 ? 'command' : 'query')),
+    checkAll(arrived, ({ bytes }, i) => bytes[0] === i, 'requests arrive in order');
+    checkAll(
+      arrived,
+      ({ kind }, i) => kind === (i % 2 === 0 ? 'command' : 'query'),
       'requests keep their kind',
     );
     for (const request of arrived.toReversed()) {
@@ -46,10 +40,7 @@ export const responseTests: ContractTests<TransportPair> = {
       'all requests get a response',
     );
     stream.close();
-    check(
-      responses.every((received) => received.length === 1),
-      'each request gets one response',
-    );
+    checkAll(responses, (received) => received.length === 1, 'each request gets one response');
     const isMatched = responses.every(
       ([response], i) =>
         response?.type === 'done' && response.index === i && response.bytes[0] === i,
@@ -69,10 +60,7 @@ export const responseTests: ContractTests<TransportPair> = {
     for (const name of ['sessionId', 'sequence', 'firstUnacknowledged'] as const)
       check(first![name] === session[name], name);
     check(String(first!.bytes) === String(bytes), 'the bytes are unchanged');
-    check(
-      arrived.every(({ term }) => term === leaderTerm),
-      'requests carry the term',
-    );
+    checkAll(arrived, ({ term }) => term === leaderTerm, 'requests carry the term');
     stream.close();
   },
 
@@ -147,7 +135,7 @@ export const streamClosingTests: ContractTests<TransportPair> = {
 
   async 'rejects a stream to a server of another cluster'(pair) {
     await openPair(pair, { b: { clusterId: 'another' } });
-    const arrived = collectRequests(pair.b);
+    const arrived = collect(pair.b.forwarded$);
     const responses = sendRequest(pair.a.forward('b', leaderTerm), 'command', 1);
     await eventually(() => responses.length > 0, 'the response arrives');
     check(typesOf(responses) === 'notDone' && arrived.length === 0, 'the response is notDone');
@@ -188,25 +176,13 @@ async function testSideCloses(side: 'a' | 'b', pair: TransportPair): Promise<voi
   arrived[0]!.answer({ type: 'done', index: 1, bytes: Uint8Array.of() });
 }
 
-async function openStream(
-  pair: TransportPair,
-): Promise<{ stream: ForwardStream; arrived: Forwarded[] }> {
+async function openStream(pair: TransportPair) {
   await openPair(pair);
-  return { arrived: collectRequests(pair.b), stream: pair.a.forward('b', leaderTerm) };
-}
-
-function collectRequests(transport: Transport): Forwarded[] {
-  const arrived: Forwarded[] = [];
-  transport.forwarded$.subscribe((request) => arrived.push(request));
-  return arrived;
+  return { arrived: collect(pair.b.forwarded$), stream: pair.a.forward('b', leaderTerm) };
 }
 
 /** Sends a request, and returns an array that collects its responses. */
-function sendRequest(
-  stream: ForwardStream,
-  kind: Forwarded['kind'],
-  byte: number,
-): ForwardAnswer[] {
+function sendRequest(stream: ForwardStream, kind: Forwarded['kind'], byte: number) {
   const responses: ForwardAnswer[] = [];
   stream.request(sessionlessRequest(kind, Uint8Array.of(byte)), (response) =>
     responses.push(response),

@@ -7,14 +7,13 @@ import type {
   ForwardAnswer,
   Newcomer,
   Reach,
-  Transport,
   TransportNotice,
 } from '../../actors/transport/transport.js';
-import type { Message } from '../../machines/messages.js';
-import { check } from './contractHelpers.js';
+import { check, checkAll } from './contractHelpers.js';
 import type { ContractTests } from './runner.js';
 import {
   awaitConnection,
+  collect,
   eventually,
   heartbeat,
   openPair,
@@ -33,12 +32,6 @@ function serversOf(pair: TransportPair, ids: readonly Id[]): Record<string, stri
 function reachOf(pair: TransportPair, ids: readonly Id[], changes: Partial<Reach> = {}): Reach {
   const servers = serversOf(pair, ids);
   return { servers, stores: {}, retired: [], level: 1, founding: '', index: 7, ...changes };
-}
-
-function collectNotices(transport: Transport): TransportNotice[] {
-  const notices: TransportNotice[] = [];
-  transport.notices$.subscribe((notice) => notices.push(notice));
-  return notices;
 }
 
 function hasRejection(notices: readonly TransportNotice[], pattern: RegExp): boolean {
@@ -73,8 +66,7 @@ export const reachTests: ContractTests<TransportPair> = {
     const { a, b } = pair;
     await openPair(pair);
     await awaitConnection(a, 'a', b, 'b');
-    const arrived: Message[] = [];
-    b.messages$.subscribe((message) => arrived.push(message));
+    const arrived = collect(b.messages$);
     const responses: ForwardAnswer[] = [];
     b.forwarded$.subscribe((request) =>
       request.answer({ type: 'done', index: 1, bytes: request.bytes }),
@@ -88,10 +80,7 @@ export const reachTests: ContractTests<TransportPair> = {
     }
     await eventually(() => responses.length === count, 'all requests get a response');
     stream.close();
-    check(
-      responses.every(({ type }) => type === 'done'),
-      'all requests are done',
-    );
+    checkAll(responses, ({ type }) => type === 'done', 'all requests are done');
     await eventually(() => arrived.length === count, 'all messages arrive');
   },
 
@@ -101,7 +90,7 @@ export const reachTests: ContractTests<TransportPair> = {
     await openPair(pair);
     await awaitConnection(a, 'a', b, 'b');
     await awaitConnection(b, 'b', a, 'a');
-    const notices = collectNotices(b);
+    const notices = collect(b.notices$);
     const responses: ForwardAnswer['type'][] = [];
     let requestCount = 0;
     b.forwarded$.subscribe(() => requestCount++);
@@ -123,7 +112,7 @@ export const reachTests: ContractTests<TransportPair> = {
     if (pair.a.reach === undefined) return;
     await openPair(pair);
     await awaitConnection(pair.b, 'b', pair.a, 'a');
-    const notices = collectNotices(pair.a);
+    const notices = collect(pair.a.notices$);
     pair.a.reach(reachOf(pair, ['a', 'b'], { stores: { b: 'the store of the log' } }));
     await eventually(() => {
       pair.b.send('a', 0, heartbeat('b', 1));
@@ -134,7 +123,7 @@ export const reachTests: ContractTests<TransportPair> = {
   async 'rejects a server whose feature level is too low for the log'(pair) {
     if (pair.a.reach === undefined) return;
     await openPair(pair);
-    const notices = collectNotices(pair.a);
+    const notices = collect(pair.a.notices$);
     pair.a.reach(reachOf(pair, ['a', 'b'], { level: 1_000 }));
     await eventually(() => {
       pair.b.send('a', 0, heartbeat('b', 1));
@@ -157,7 +146,7 @@ export const joiningTests: ContractTests<TransportPair> = {
     if (pair.a.meet === undefined) return;
     const joiningOptions = { servers: serversOf(pair, ['b']), isNewcomer: true };
     await openPair(pair, { a: { servers: serversOf(pair, ['a']) }, b: joiningOptions });
-    const notices = [collectNotices(pair.a), collectNotices(pair.b)];
+    const notices = [collect(pair.a.notices$), collect(pair.b.notices$)];
     const peer = await handshake(pair);
     if (peer instanceof Error) return check(false, `the handshake succeeds: ${peer.message}`);
     check(peer.storeId === pair.options('b').storeId, 'b reports its store id');

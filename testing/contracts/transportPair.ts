@@ -90,3 +90,10 @@ export function sessionlessRequest(
 ): ForwardRequest {
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };
 }
+
+/** Returns an array that collects everything that `stream` emits from now on. */
+export function collect<T>(stream: { subscribe(next: (value: T) => void): unknown }): T[] {
+  const values: T[] = [];
+  stream.subscribe((value) => values.push(value));
+  return values;
+}

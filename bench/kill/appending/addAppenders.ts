@@ -1,5 +1,7 @@
 /** Creates the workers of a run, each with its own client. */
+
 import { draw } from '../../../sim/random.js';
+import type { ProcessCluster } from '../../harness/processCluster.js';
 import { randomStreams } from '../randomStreams.js';
 import type { FailoverOptions } from './appender.js';
 import { ClerkAppender } from './clerkAppender.js';
@@ -12,17 +14,11 @@ const clerkWorkerCount = 16;
 /** Half of the workers give up on a silent server early; the others wait for its response. */
 const responseTimeoutsMs = [1_000, 10_000];
 
-/** The addresses of the cluster under test. */
-export interface ClusterEndpoints {
-  /** The cluster name and the Raft addresses, for native clients. */
-  readonly name: string;
-  readonly addresses: readonly string[];
-  /** The client ports of the current members. */
-  readonly memberPorts: readonly number[];
-}
+/** A cluster with the name and the Raft addresses that native clients need. */
+type NamedCluster = ProcessCluster & { name: string; addresses: readonly string[] };
 
 /** Starts the ioredis and Clerk workers, and returns their description. */
-export function addAppenders(workers: Workers, cluster: ClusterEndpoints, seed: number): string {
+export function addAppenders(workers: Workers, cluster: NamedCluster, seed: number): string {
   for (let worker = 0; worker < redisWorkerCount; worker++) {
     const options = failoverOptions(cluster, seed, worker);
     workers.add(`r${worker}`, new RedisAppender(options));
@@ -34,11 +30,7 @@ export function addAppenders(workers: Workers, cluster: ClusterEndpoints, seed: 
 }
 
 /** Starts the same number of workers against etcd, with the timeouts of the ioredis workers. */
-export function addEtcdAppenders(
-  workers: Workers,
-  cluster: Pick<ClusterEndpoints, 'memberPorts'>,
-  seed: number,
-): string {
+export function addEtcdAppenders(workers: Workers, cluster: ProcessCluster, seed: number): string {
   const count = redisWorkerCount + clerkWorkerCount;
   for (let worker = 0; worker < count; worker++) {
     workers.add(`e${worker}`, new EtcdAppender(failoverOptions(cluster, seed, worker)));
@@ -46,11 +38,7 @@ export function addEtcdAppenders(
   return `${count} connections write to etcd`;
 }
 
-function failoverOptions(
-  cluster: Pick<ClusterEndpoints, 'memberPorts'>,
-  seed: number,
-  worker: number,
-): FailoverOptions {
+function failoverOptions(cluster: ProcessCluster, seed: number, worker: number): FailoverOptions {
   let attempts = 0;
   return {
     ports: () => cluster.memberPorts,

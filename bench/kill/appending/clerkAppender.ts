@@ -20,11 +20,7 @@ export class ClerkAppender implements Appender {
   /** Connects to the cluster by the addresses (`host:port`) of its servers. */
   constructor(cluster: string, servers: readonly string[]) {
     this.#port = tcpClientPort({ cluster, servers });
-    this.#client = new AsyncClient({
-      port: this.#port,
-      clock: systemClock(),
-      codec: bytesCodec,
-    });
+    this.#client = new AsyncClient({ port: this.#port, clock: systemClock(), codec: bytesCodec });
     this.#clerk = new Clerk(this.#client);
   }
 

@@ -50,10 +50,7 @@ async function connectAppender(
 ): Promise<AppendConnection | undefined> {
   const client = await connectRedis(port, responseTimeoutMs);
   if (client === undefined) return undefined;
-  return {
-    append: (key, text) => append(client, key, text),
-    close: () => client.disconnect(),
-  };
+  return { append: (key, text) => append(client, key, text), close: () => client.disconnect() };
 }
 
 async function append(client: Redis, key: string, text: string): Promise<AppendOutcome> {

@@ -4,13 +4,13 @@
  */
 import { sleep } from '../../../cli/polling.js';
 import { serverIndexOf } from '../../harness/processCluster.js';
-import type { BackgroundContext, BackgroundLoad } from './killCase.js';
+import { type BackgroundContext, type BackgroundLoad, type SystemClient } from './killCase.js';
 
 const valueBytes = 4 * 2 ** 20;
 const writerCount = 2;
 const slowReaderCount = 4;
 /** GETs per slow reader; their responses exceed what a server may buffer for one client. */
-const unreadResponseCount = 8;
+const unreadCount = 8;
 /** How long a slow reader stays connected before a new one replaces it. */
 const slowReaderLifetimeMs = 5_000;
 /** Delay between a writer's values, and after any failure. */
@@ -43,16 +43,13 @@ export async function startBigValues(context: BackgroundContext): Promise<Backgr
     }
   };
   const runSlowReader = async (port: number): Promise<void> => {
-    const requestedKeys = Array.from(
-      { length: unreadResponseCount },
-      (_, i) => keys[i % keys.length]!,
-    );
+    const requestedKeys = Array.from({ length: unreadCount }, (_, i) => keys[i % keys.length]!);
     const reader = await context.client.openSlowReader(port, requestedKeys);
     for (let ms = 0; ms < slowReaderLifetimeMs && !isStopped; ms += pauseMs) await sleep(pauseMs);
     reader.close();
   };
   const loops = [
-    ...bigKeys.map((bigKey) => repeatOnFollower((port) => writeNext(context, port, bigKey))),
+    ...bigKeys.map((bigKey) => repeatOnFollower((port) => writeNext(context.client, port, bigKey))),
     ...Array.from({ length: slowReaderCount }, () => repeatOnFollower(runSlowReader)),
   ];
   return {
@@ -70,11 +67,7 @@ async function followerPort({ cluster }: BackgroundContext): Promise<number> {
   return cluster.clientPorts[follower!]!;
 }
 
-async function writeNext(
-  { client }: BackgroundContext,
-  port: number,
-  bigKey: BigKey,
-): Promise<void> {
+async function writeNext(client: SystemClient, port: number, bigKey: BigKey): Promise<void> {
   const writeNumber = ++bigKey.sent;
   bigKey.unknown.add(writeNumber);
   await client.set(port, bigKey.key, bigValue(bigKey.key, writeNumber));

@@ -2,25 +2,20 @@
 
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
-import { RespClient } from '../../cluster/respClient.js';
+import { withClient } from '../../cluster/respClient.js';
 import { encodeRespCommand } from '../../cluster/respLoad.js';
 import { EtcdCluster, etcdVersion } from '../../harness/etcdCluster.js';
 import { withCluster } from '../../harness/processCluster.js';
 import { RaftchartCluster } from '../../harness/raftchartCluster.js';
+import type { Print } from '../../table.js';
 import { addAppenders, addEtcdAppenders } from '../appending/addAppenders.js';
 import { tagKeys, type Workers } from '../appending/workers.js';
 import { takeReadings } from '../readings.js';
-import { type Print, runTrial, type TrialOptions, type TrialResult } from '../trial.js';
+import { runTrial, type TrialOptions, type TrialResult } from '../trial.js';
 import { type Reading, verifyReadings } from '../verify.js';
 import { EtcdClient } from './etcdClient.js';
 import { interruptionLines, interruptionsOf, verifyInterruptions } from './interruptions.js';
-import type {
-  BackgroundContext,
-  BackgroundLoad,
-  EtcdSetup,
-  KillCase,
-  SystemClient,
-} from './killCase.js';
+import type { BackgroundContext, EtcdSetup, KillCase, SystemClient } from './killCase.js';
 
 interface RaftchartResult extends TrialResult {
   /** A line for each violated data guarantee. */
@@ -36,13 +31,9 @@ export async function runCase(
 ): Promise<readonly string[]> {
   mkdirSync(folder);
   print(killCase.description);
-  const { violations, ...raftchartResult } = await runRaftchartTrial(
-    killCase,
-    options,
-    folder,
-    print,
-  );
-  const raftchartGaps = interruptionsOf(raftchartResult);
+  const raftchart = await runRaftchartTrial(killCase, options, folder, print);
+  const { violations } = raftchart;
+  const raftchartGaps = interruptionsOf(raftchart);
   const etcdSetup = killCase.etcd();
   const etcd = await runEtcdTrial(killCase, etcdSetup, options, folder, print).catch(
     ({ message }: Error) => message,
@@ -67,9 +58,7 @@ async function runRaftchartTrial(
   return withCluster(cluster, async () => {
     const background = await startBackground?.({ cluster, client: redisClient, folder });
     const startWorkers = (workers: Workers) => addAppenders(workers, cluster, options.seed);
-    const result = await withBackgroundLoad(background, () =>
-      runTrial(cluster, startWorkers, options, print),
-    );
+    const result = await runTrial(cluster, startWorkers, options, print).finally(background?.stop);
     const readings = await takeReadings(cluster, [...tagKeys, ...(background?.keys ?? [])]);
     const verifyBackground = ({ source, values }: Reading) =>
       background?.verify(values).map((line) => `${source}: ${line}`) ?? [];
@@ -79,18 +68,6 @@ async function runRaftchartTrial(
     ];
     return { ...result, violations };
   });
-}
-
-/** Runs the trial, then stops the background load. */
-async function withBackgroundLoad(
-  background: BackgroundLoad | undefined,
-  run: () => Promise<TrialResult>,
-): Promise<TrialResult> {
-  try {
-    return await run();
-  } finally {
-    await background?.stop();
-  }
 }
 
 /** Drops the keys of the background load from a reading. */
@@ -114,7 +91,7 @@ async function runEtcdTrial(
     const background =
       etcdSetup.unsupportedReason === undefined ? await startBackground?.(context) : undefined;
     const startWorkers = (workers: Workers) => addEtcdAppenders(workers, cluster, options.seed);
-    return withBackgroundLoad(background, () => runTrial(cluster, startWorkers, options, print));
+    return runTrial(cluster, startWorkers, options, print).finally(background?.stop);
   });
 }
 
@@ -122,12 +99,7 @@ const responseTimeoutMs = 5_000;
 
 const redisClient: SystemClient = {
   async set(port, key, value) {
-    const client = new RespClient(port);
-    try {
-      await client.command('SET', key, value);
-    } finally {
-      client.close();
-    }
+    await withClient(port, (client) => client.command('SET', key, value));
   },
   async openSlowReader(port, keys) {
     // Without a data listener, Node stops reading after a few kilobytes.
@@ -141,11 +113,7 @@ const redisClient: SystemClient = {
 const etcdClient: SystemClient = {
   async set(port, key, value) {
     const client = await EtcdClient.connect(port, responseTimeoutMs);
-    try {
-      await client.put(key, value, responseTimeoutMs);
-    } finally {
-      client.close();
-    }
+    await client.put(key, value, responseTimeoutMs).finally(() => client.close());
   },
   async openSlowReader(port, keys) {
     const client = await EtcdClient.connect(port, responseTimeoutMs);

@@ -17,10 +17,10 @@ export interface Interruptions {
   readonly overallMs: number;
 }
 
-const titles: Readonly<Record<keyof Interruptions, string>> = {
-  afterKillMs: 'after a leader kill',
-  overallMs: 'overall',
-};
+const titles = [
+  ['afterKillMs', 'after a leader kill'],
+  ['overallMs', 'overall'],
+] as const;
 
 /** Requires a trial in which every round kills the leader. */
 export function interruptionsOf({
@@ -44,26 +44,21 @@ export function interruptionLines(
   raftchart: Interruptions,
   etcd: Interruptions | undefined,
 ): string[] {
-  const rows = Object.entries(titles).map(([kind, title]) => [
+  const rows = titles.map(([kind, title]) => [
     title,
-    ...[raftchart, etcd].map((system) => system?.[kind as keyof Interruptions].toFixed(0) ?? '-'),
+    ...[raftchart, etcd].map((system) => system?.[kind].toFixed(0) ?? '-'),
   ]);
   return tableLines(['longest time without an acknowledged write, ms', 'raftchart', 'etcd'], rows);
 }
 
 /** Returns a line for each gap that is too long relative to etcd's. */
-export function verifyInterruptions(
-  raftchart: Interruptions,
-  etcd: Interruptions,
-): readonly string[] {
-  return Object.entries(titles).flatMap(([kind, title]) => {
-    const [raftchartMs, etcdMs] = [raftchart, etcd].map(
-      (system) => system[kind as keyof Interruptions],
-    );
-    if (raftchartMs! <= ratioMax * etcdMs!) return [];
+export function verifyInterruptions(raftchart: Interruptions, etcd: Interruptions): string[] {
+  return titles.flatMap(([kind, title]) => {
+    const [raftchartMs, etcdMs] = [raftchart[kind], etcd[kind]];
+    if (raftchartMs <= ratioMax * etcdMs) return [];
     return [
       `gaps at most ${ratioMax} times as long as in etcd: violated ${title}: ` +
-        `${raftchartMs!.toFixed(0)} ms, and ${etcdMs!.toFixed(0)} ms in etcd`,
+        `${raftchartMs.toFixed(0)} ms, and ${etcdMs.toFixed(0)} ms in etcd`,
     ];
   });
 }

@@ -37,7 +37,7 @@ export interface SystemClient {
 export interface BackgroundLoad {
   /** The keys that the load wrote, which are read at the end. */
   readonly keys: readonly string[];
-  stop(): Promise<void>;
+  readonly stop: () => Promise<void>;
   /** Returns a line for each wrong value. */
   verify(values: ReadonlyMap<string, string>): readonly string[];
 }

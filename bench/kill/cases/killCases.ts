@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { RespClient } from '../../cluster/respClient.js';
+import { withClient } from '../../cluster/respClient.js';
 import { spawnLogged } from '../../harness/processes.js';
 import { startBigValues } from './bigValues.js';
 import type { BackgroundContext, BackgroundLoad, KillCase } from './killCase.js';
@@ -16,22 +16,17 @@ const ttlSeconds = '600';
 /** Writes keys with a TTL, which no clock jump may expire early. */
 async function writeExpiringKeys({ cluster }: BackgroundContext): Promise<BackgroundLoad> {
   const keys = Array.from({ length: expiringKeyCount }, (_, i) => `lasting:${i}`);
-  const client = new RespClient(cluster.clientPorts[0]!);
-  try {
+  await withClient(cluster.clientPorts[0]!, async (client) => {
     for (const key of keys) await client.command('SET', key, key, 'EX', ttlSeconds);
-  } finally {
-    client.close();
-  }
+  });
   return {
     keys,
     stop: async () => {},
     verify(values) {
       const expired = keys.filter((key) => values.get(key) !== key);
       if (expired.length === 0) return [];
-      return [
-        `${expired.length} of ${expiringKeyCount} keys ` +
-          `expired too soon: ${expired[0]} is the first`,
-      ];
+      const count = `${expired.length} of ${expiringKeyCount}`;
+      return [`${count} keys expired too soon: ${expired[0]} is the first`];
     },
   };
 }
@@ -56,8 +51,7 @@ export const killCases = {
         : { unsupportedReason: 'strace is not installed, or may not trace', isUnfair: true },
   },
   'clock-jumps': {
-    description:
-      `the wall clock of each server jumps every ` + `${jumpIntervalMs} ms, by up to two hours`,
+    description: `the wall clock of each server jumps every ${jumpIntervalMs} ms, by up to two hours`,
     preload: new URL(`jumpingClock.js?ms=${jumpIntervalMs}`, import.meta.url),
     startBackground: writeExpiringKeys,
     // Clock jumps should cost nothing, so the comparison is still fair.

@@ -31,19 +31,13 @@ const delayed =
     void setTimeout(done, syncDelayMs, ...results);
 
 for (const name of ['fsync', 'fdatasync'] as const) {
-  patchFs(
-    name,
-    (original) =>
-      (...args) =>
-        original(...wrapCallback(args, delayed)),
-  );
+  patchFs(name, (original) => (...args) => {
+    original(...wrapCallback(args, delayed));
+  });
 }
-patchFs(
-  'write',
-  (original) =>
-    (...args) =>
-      original(...(dsyncDescriptors.has(args[0]) ? wrapCallback(args, delayed) : args)),
-);
+patchFs('write', (original) => (...args) => {
+  original(...(dsyncDescriptors.has(args[0]) ? wrapCallback(args, delayed) : args));
+});
 patchFs('open', (original) => (...args) => {
   const isDsync = (Number(args[1]) & fs.constants.O_DSYNC) !== 0;
   const recordDescriptor =

@@ -30,11 +30,8 @@ export class ChangingCluster extends ProcessCluster {
   /** Reserves ports but starts nothing. Data and logs go under `folder`. */
   static async create(folder: string): Promise<ChangingCluster> {
     const ports = await freePorts(initialMemberCount * 2);
-    return new ChangingCluster(
-      folder,
-      ports.slice(initialMemberCount),
-      ports.slice(0, initialMemberCount),
-    );
+    const raftPorts = ports.splice(0, initialMemberCount);
+    return new ChangingCluster(folder, ports, raftPorts);
   }
 
   private constructor(folder: string, clientPorts: number[], raftPorts: number[]) {
@@ -44,9 +41,7 @@ export class ChangingCluster extends ProcessCluster {
     this.#raftPorts = raftPorts;
     this.#members = [...clientPorts.keys()];
     this.addresses = this.#members.map((server) => this.addressOf(server));
-    const servers = this.#members.map(
-      (server) => `${serverIdOf(server)}=${this.addressOf(server)}`,
-    );
+    const servers = this.addresses.map((address, server) => `${serverIdOf(server)}=${address}`);
     this.#serverArgs = this.#members.map(() => [`--servers=${servers.join(',')}`]);
   }
 
@@ -75,17 +70,14 @@ export class ChangingCluster extends ProcessCluster {
 
   /** Starts new servers, which then wait to be added. */
   async join(count: number): Promise<readonly ServerIndex[]> {
-    const memberAddresses = this.#members.map((member) => this.addressOf(member)).join(',');
+    const members = this.#members.map((member) => this.addressOf(member)).join(',');
     const first = this.#clientPorts.length;
     const ports = await freePorts(count * 2);
     this.#clientPorts.push(...ports.slice(0, count));
     this.#raftPorts.push(...ports.slice(count));
     const newServers = Array.from({ length: count }, (_, i) => first + i);
     for (const server of newServers) {
-      this.#serverArgs[server] = [
-        `--join=${memberAddresses}`,
-        `--listen=${this.addressOf(server)}`,
-      ];
+      this.#serverArgs[server] = [`--join=${members}`, `--listen=${this.addressOf(server)}`];
       this.start(server);
     }
     await Promise.all(newServers.map((server) => this.#waitUntilListening(server)));

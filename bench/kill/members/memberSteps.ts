@@ -1,7 +1,5 @@
 /** The sequence of membership changes that the kill test makes, and the commands that make them. */
 import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
-import { retryCommand } from '../retryCommand.js';
-import type { ChangingCluster } from './changingCluster.js';
 
 export interface MemberStep {
   /** Number of servers to add. */
@@ -27,9 +25,8 @@ export function memberStep(index: number): MemberStep {
   const kindOf = (i: number): StepKind => cycle[i % cycle.length]!;
   const kind = kindOf(index);
   if (kind === 'add') return { joining: joiningCounts.add };
-  const earlierRemovals = Array.from({ length: index }, (_, i) => kindOf(i)).filter(
-    (k) => k !== 'add',
-  );
+  const earlierKinds = Array.from({ length: index }, (_, i) => kindOf(i));
+  const earlierRemovals = earlierKinds.filter((earlier) => earlier !== 'add');
   const leaving = earlierRemovals.length % 2 === 0 ? 'leader' : 'follower';
   return { joining: joiningCounts[kind], leaving };
 }
@@ -48,15 +45,4 @@ export function memberArgs(
   if (leaving === undefined) return ['member', 'add', additions];
   if (joining.length === 0) return ['member', 'remove', serverIdOf(leaving)];
   return ['member', 'replace', serverIdOf(leaving), additions];
-}
-
-/** Runs `raftchart member` until it succeeds, and returns the errors of the failed attempts. */
-export function runMemberCommand(
-  cluster: ChangingCluster,
-  change: MemberChange,
-  folder: string,
-  name: string,
-): Promise<readonly string[]> {
-  const args = memberArgs(change, (server) => cluster.addressOf(server));
-  return retryCommand(args, cluster.memberPorts, folder, name);
 }

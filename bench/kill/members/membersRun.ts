@@ -1,7 +1,9 @@
 /** Scenario that changes the membership repeatedly under load, first without, then with kills. */
+
 import { mkdirSync } from 'node:fs';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { serverIndexOf, withCluster } from '../../harness/processCluster.js';
+import type { Print } from '../../table.js';
 import { addAppenders } from '../appending/addAppenders.js';
 import { tagKeys, Workers } from '../appending/workers.js';
 import { gapMs, longestGap } from '../gaps.js';
@@ -9,13 +11,13 @@ import { AppendHistory } from '../history.js';
 import type { KillOptions } from '../killOptions.js';
 import { PeriodicKiller } from '../periodicKiller.js';
 import { takeReadings } from '../readings.js';
+import { retryCommand } from '../retryCommand.js';
 import { StallMonitor } from '../stallMonitor.js';
 import { outcomeLines } from '../summary.js';
-import type { Print } from '../trial.js';
 import { verifyReadings } from '../verify.js';
 import { ChangingCluster } from './changingCluster.js';
 import { type MemberRound, memberLine, membersSummary, verifyMemberGaps } from './memberRounds.js';
-import { memberArgs, memberStep, runMemberCommand, stepsPerCycle } from './memberSteps.js';
+import { memberArgs, memberStep, stepsPerCycle } from './memberSteps.js';
 
 /** Before the first change, the processes warm up, and then the baseline gap is measured. */
 const warmUpMs = 2_000;
@@ -33,19 +35,8 @@ interface RunContext {
   readonly print: Print;
 }
 
-interface ChangeResults {
-  /** The longest gap before the first change. */
-  readonly baselineGapMs: number;
-  readonly rounds: readonly MemberRound[];
-  readonly violations: readonly string[];
-}
-
 /** Returns a line for each violated guarantee. Data and logs go under `folder`. */
-export async function runMembers(
-  options: KillOptions,
-  folder: string,
-  print: Print,
-): Promise<readonly string[]> {
+export async function runMembers(options: KillOptions, folder: string, print: Print) {
   mkdirSync(folder);
   const cluster = await ChangingCluster.create(folder);
   const history = new AppendHistory(() => performance.now());
@@ -55,14 +46,10 @@ export async function runMembers(
     const workers = new Workers({ history, seed: options.seed, pauseMs: options.pauseMs });
     print(`${addAppenders(workers, cluster, options.seed)}; seed ${options.seed}`);
     const context = { cluster, folder, history, workers, stallMonitor, print };
-    let results: ChangeResults;
-    try {
-      results = await runChanges(context, options);
-    } finally {
+    const { rounds, violations, baselineGapMs } = await runChanges(context, options).finally(() => {
       stallMonitor.stop();
-      await workers.stop();
-    }
-    const { rounds, violations, baselineGapMs } = results;
+      return workers.stop();
+    });
     for (const line of ['', ...outcomeLines(history), '']) print(line);
     for (const line of membersSummary(rounds, acknowledgedMs)) print(line);
     return [
@@ -74,7 +61,7 @@ export async function runMembers(
 }
 
 /** Runs one cycle of changes without kills, then changes with kills until the time is up. */
-async function runChanges(context: RunContext, options: KillOptions): Promise<ChangeResults> {
+async function runChanges(context: RunContext, options: KillOptions) {
   const { cluster, history, print } = context;
   const rounds: MemberRound[] = [];
   const runNextChange = async (withKills: boolean): Promise<void> => {
@@ -107,10 +94,7 @@ async function measureBaselineGap({ acknowledgedMs }: AppendHistory): Promise<nu
 }
 
 /** Makes one change, and waits for the removed server to exit. */
-async function runChange(
-  context: RunContext,
-  stepIndex: number,
-): Promise<Omit<MemberRound, 'withKills'>> {
+async function runChange(context: RunContext, stepIndex: number) {
   const { cluster, folder, stallMonitor } = context;
   const step = memberStep(stepIndex);
   const joining = await cluster.join(step.joining);
@@ -119,15 +103,10 @@ async function runChange(
   const leaving = step.leaving && { leader, follower }[step.leaving];
   stallMonitor.takeLongestMs();
   const beganMs = performance.now();
-  const errors = await runMemberCommand(
-    cluster,
-    { joining, leaving },
-    folder,
-    `change${stepIndex}`,
-  );
+  const args = memberArgs({ joining, leaving }, (server) => cluster.addressOf(server));
+  const errors = await retryCommand(args, cluster.memberPorts, folder, `change${stepIndex}`);
   cluster.setMembers([...cluster.members.filter((server) => server !== leaving), ...joining]);
   if (leaving !== undefined) await cluster.waitForExit(leaving);
-  const args = memberArgs({ joining, leaving }, (server) => cluster.addressOf(server));
   return {
     command: args.join(' ').replaceAll(/=[\d.:]+/gu, ''),
     memberCount: cluster.members.length,

@@ -40,10 +40,8 @@ export class Accounts {
   }
 
   get summary(): string {
-    return (
-      `${this.#transferCount} transfers between accounts, ` +
-      `${this.#readCount} reads of all of them`
-    );
+    const reads = `${this.#readCount} reads of all of them`;
+    return `${this.#transferCount} transfers between accounts, ${reads}`;
   }
 
   /** A violation if any read found a wrong total. */
@@ -60,10 +58,8 @@ export class Accounts {
     for (let connection = 0; !this.#isStopped; connection++) {
       const random = (count: number) =>
         draw(this.#seed, randomStreams.account, client, connection, count);
-      const redis = await connectRedis(
-        this.#ports[random(0) % this.#ports.length]!,
-        responseTimeoutMs,
-      );
+      const port = this.#ports[random(0) % this.#ports.length]!;
+      const redis = await connectRedis(port, responseTimeoutMs);
       if (redis === undefined) {
         await sleep(retryDelayMs);
         continue;

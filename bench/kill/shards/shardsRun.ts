@@ -1,4 +1,5 @@
 /** Scenario that keeps moving slots between groups, under load and while processes are killed. */
+
 import { mkdirSync } from 'node:fs';
 import { waitFor } from '../../../cli/polling.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
@@ -6,12 +7,12 @@ import { draw } from '../../../sim/random.js';
 import { withCluster } from '../../harness/processCluster.js';
 import { RaftchartCluster } from '../../harness/raftchartCluster.js';
 import { fetchGroups } from '../../shards/shardedCluster.js';
+import type { Print } from '../../table.js';
 import { gapMs, longestGap } from '../gaps.js';
 import type { KillOptions } from '../killOptions.js';
 import { PeriodicKiller } from '../periodicKiller.js';
 import { randomStreams } from '../randomStreams.js';
 import { retryCommand } from '../retryCommand.js';
-import type { Print } from '../trial.js';
 import { Accounts } from './accounts.js';
 import { CounterClients, readCounters, SlotCounters } from './slotCounters.js';
 
@@ -20,16 +21,12 @@ const clientCount = 64;
 /** Maximum number of slots per move. */
 const slotsMax = 4_096;
 /** Timeout for the first acknowledgement, and for fetching the plan. */
-const responseTimeoutMs = 30_000;
+const waitTimeoutMs = 30_000;
 /** The error of `shards move` if the slots have already arrived at the destination group. */
 const alreadyMovedPattern = /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in \S+ already$/u;
 
 /** Returns a line for each violated guarantee. Data and logs go under `folder`. */
-export async function runShards(
-  options: KillOptions,
-  folder: string,
-  print: Print,
-): Promise<readonly string[]> {
+export async function runShards(options: KillOptions, folder: string, print: Print) {
   mkdirSync(folder);
   const { seed, pauseMs } = options;
   const cluster = await RaftchartCluster.create(folder, [], groupCount);
@@ -38,18 +35,12 @@ export async function runShards(
     const counters = new SlotCounters();
     const acknowledgedMs: number[] = [];
     const onAcknowledged = () => void acknowledgedMs.push(performance.now());
-    const counterClients = new CounterClients({
-      ports,
-      counters,
-      clients: clientCount,
-      seed,
-      pauseMs,
-      onAcknowledged,
-    });
+    const clientOptions = { ports, counters, clients: clientCount, seed, pauseMs, onAcknowledged };
+    const counterClients = new CounterClients(clientOptions);
     const accounts = new Accounts(ports, seed, pauseMs);
     print(`${clientCount} connections of ioredis count in ${slotCount} slots; seed ${seed}`);
     try {
-      await waitFor('an acknowledgement', responseTimeoutMs, () => acknowledgedMs[0]);
+      await waitFor('an acknowledgement', waitTimeoutMs, () => acknowledgedMs[0]);
       await moveRepeatedly(cluster, options, folder, acknowledgedMs, print);
     } finally {
       await Promise.all([counterClients.stop(), accounts.stop()]);
@@ -82,13 +73,8 @@ async function moveRepeatedly(
       const move = await pickMove(cluster, seed, moveIndex);
       const fromMs = performance.now();
       const args = ['shards', 'move', `${move.first}-${move.last}`, move.group];
-      const errors = await retryCommand(
-        args,
-        clientPorts,
-        folder,
-        `move${moveIndex}`,
-        alreadyMovedPattern,
-      );
+      const logName = `move${moveIndex}`;
+      const errors = await retryCommand(args, clientPorts, folder, logName, alreadyMovedPattern);
       movedSlots += move.last - move.first + 1;
       const nowMs = performance.now();
       const gap = gapMs(longestGap(acknowledgedMs, fromMs, nowMs));
@@ -109,17 +95,12 @@ async function pickMove(cluster: RaftchartCluster, seed: number, moveIndex: numb
   const random = (drawIndex: number) => draw(seed, randomStreams.slots, moveIndex, drawIndex);
   const first = random(0) % slotCount;
   const last = Math.min(slotCount - 1, first + (random(1) % slotsMax));
-  const candidates = await waitFor('the plan', responseTimeoutMs, () =>
-    groupsWithout(cluster, first),
-  );
+  const candidates = await waitFor('the plan', waitTimeoutMs, () => groupsWithout(cluster, first));
   return { first, last, group: candidates[random(2) % candidates.length]! };
 }
 
 /** Returns the groups not planned to own `slot`, according to the first server that responds. */
-async function groupsWithout(
-  cluster: RaftchartCluster,
-  slot: number,
-): Promise<string[] | undefined> {
+async function groupsWithout(cluster: RaftchartCluster, slot: number) {
   for (const port of cluster.clientPorts) {
     const plan = await fetchGroups(port).catch(() => undefined);
     const candidates = plan?.filter(

@@ -56,14 +56,13 @@ export class SlotCounters {
       if (min <= value && value <= max) return [];
       return [`${counterKeys[slot]} is ${value}; expected ${min} to ${max}`];
     });
-    return [
-      ...(wrongCounters.length === 0
-        ? []
-        : [violationLine('every counter is exact', wrongCounters)]),
-      ...(this.#duplicates.length === 0
-        ? []
-        : [violationLine('each value is returned once', this.#duplicates)]),
-    ];
+    const examples = {
+      'every counter is exact': wrongCounters,
+      'each value is returned once': this.#duplicates,
+    };
+    return Object.entries(examples).flatMap(([guarantee, cases]) =>
+      cases.length === 0 ? [] : violationLine(guarantee, cases),
+    );
   }
 }
 
@@ -124,20 +123,16 @@ export class CounterClients {
       const random = draw(seed, randomStreams.server, client, connection);
       const redis = await connectRedis(ports[random % ports.length]!, responseTimeoutMs);
       if (redis === undefined) await sleep(retryDelayMs);
-      else await this.#incrementUntilError(client, connection, (key) => redis.incr(key));
+      else await this.#incrementUntilError(client, connection, redis);
       redis?.disconnect();
     }
   }
 
-  async #incrementUntilError(
-    client: number,
-    connection: number,
-    incr: (key: string) => Promise<number>,
-  ) {
+  async #incrementUntilError(client: number, connection: number, redis: Redis) {
     const { counters, seed, pauseMs, onAcknowledged } = this.#options;
     for (let count = 0; !this.#isStopped; count++) {
       const slot = draw(seed, randomStreams.key, client, connection, count) % counterKeys.length;
-      const outcome = await incr(counterKeys[slot]!).then(
+      const outcome = await redis.incr(counterKeys[slot]!).then(
         (value): IncrementOutcome => ({ type: 'done', value }),
         (error): IncrementOutcome => ({ type: outcomeTypeOf(error) }),
       );

@@ -29,9 +29,7 @@ interface Session {
 type CommandOutcome = number | 'expired' | 'unknown' | 'notDone';
 
 class SessionsWatch implements Watch {
-  readonly sometimes = {
-    'a session was opened': 0,
-  };
+  readonly sometimes = { 'a session was opened': 0 };
   /** The open sessions in LRU order, oldest first. */
   readonly #sessions = new Map<number, Session>();
   #lastIndex = 0;

@@ -45,11 +45,7 @@ class TrueProgressWatch implements Watch {
     );
   }
 
-  #checkOwnEntries(
-    server: ServerId,
-    { event, after }: ServerStep,
-    leadership: Leadership,
-  ): string | undefined {
+  #checkOwnEntries(server: ServerId, { event, after }: ServerStep, leadership: Leadership) {
     const { durableIndex, noOpWrite } = leadership;
     if (!this.#hasEntry(server, durableIndex, after.context)) {
       return `${server} counts its own entry ${durableIndex}, which its disk does not have`;
@@ -60,11 +56,7 @@ class TrueProgressWatch implements Watch {
     return `${server} counts its own entries up to ${durableIndex}, and has ${lastIndex} on disk`;
   }
 
-  #checkFollowers(
-    server: ServerId,
-    before: Leadership | undefined,
-    context: ServerContext,
-  ): string | undefined {
+  #checkFollowers(server: ServerId, before: Leadership | undefined, context: ServerContext) {
     const { progress } = context.leadership!;
     for (const follower in progress) {
       const current = progress[follower]!;

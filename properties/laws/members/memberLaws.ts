@@ -145,7 +145,8 @@ const onlyVotersLead: Law = {
         if (!isVoter(after.context)) {
           return `${server} campaigns in term ${currentTerm}, but is not a voter`;
         }
-        if (isElected && configuration.founding !== '' && !isInitialMember(server, configuration)) {
+        const { founding } = configuration;
+        if (isElected && founding !== '' && !founding.split(',').includes(server)) {
           sometimes['a server was elected that did not found the cluster']++;
         }
         return undefined;
@@ -153,10 +154,6 @@ const onlyVotersLead: Law = {
     };
   },
 };
-
-function isInitialMember(server: string, { founding }: { readonly founding: string }): boolean {
-  return founding.split(',').includes(server);
-}
 
 export const memberLaws: readonly Law[] = [
   onlyVotersLead,

@@ -16,10 +16,7 @@ export const chunksInOrder: Law = {
 class ChunksInOrderWatch implements Watch {
   readonly sometimes = { 'a piece of a snapshot followed another': 0 };
   /** The index of the snapshot that each server is receiving, and the end offset so far. */
-  readonly #partialSnapshots = new Map<
-    ServerId,
-    { readonly index: number; readonly end: number }
-  >();
+  readonly #partialSnapshots = new Map<ServerId, { index: number; end: number }>();
 
   started(server: ServerId): undefined {
     this.#partialSnapshots.delete(server);
@@ -40,10 +37,7 @@ class ChunksInOrderWatch implements Watch {
     return undefined;
   }
 
-  #checkChunk(
-    server: ServerId,
-    { base: { index }, offset, bytes }: StoreChunk,
-  ): string | undefined {
+  #checkChunk(server: ServerId, { base: { index }, offset, bytes }: StoreChunk) {
     const before = this.#partialSnapshots.get(server);
     this.#partialSnapshots.set(server, { index, end: offset + bytes.length });
     if (offset === 0) return undefined;

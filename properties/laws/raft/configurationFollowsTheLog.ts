@@ -53,10 +53,7 @@ class ConfigurationWatch implements Watch {
   }
 
   /** Checks that a committed configuration is the same on all servers, from log or snapshot. */
-  #checkCommitted(
-    server: ServerId,
-    { configuration, commitIndex }: ServerContext,
-  ): string | undefined {
+  #checkCommitted(server: ServerId, { configuration, commitIndex }: ServerContext) {
     const { index } = configuration;
     if (index === 0 || index > commitIndex) return undefined;
     const firstSeen = this.#committed.get(index);

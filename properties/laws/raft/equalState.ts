@@ -15,23 +15,15 @@ export const equalState: Law = {
 
 type Outcome = Applied['outcome'];
 
-interface FirstResult {
-  readonly outcome: Outcome;
-  readonly server: ServerId;
-}
-
 class EqualStateWatch implements Watch {
   readonly sometimes = {
     'an entry was answered by two servers': 0,
     'the states of two servers were compared': 0,
   };
   /** The first result for each index, and the server that produced it. */
-  readonly #firstResults: FirstResult[] = [];
+  readonly #firstResults: { outcome: Outcome; server: ServerId }[] = [];
   /** The first state digest seen at each applied index. */
-  readonly #firstDigests = new Map<
-    number,
-    { readonly server: ServerId; readonly digest: string }
-  >();
+  readonly #firstDigests = new Map<number, { server: ServerId; digest: string }>();
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
     const { index } = entry;

@@ -5,8 +5,7 @@ import type { Law } from '../../../sim/law.js';
 export const monotonicTerm: Law = {
   name: 'Monotonic Term',
   sentence:
-    'The term of a server never decreases while it runs, nor falls below a term that it ' +
-    'has led.',
+    'The term of a server never decreases while it runs, nor falls below a term that it has led.',
   watch() {
     const lastLedTerms = new Map<ServerId, number>();
     const sometimes = { 'a server restarted': 0 };

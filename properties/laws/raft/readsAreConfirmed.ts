@@ -46,8 +46,6 @@ class LeaderTerm {
   }
 }
 
-const leaseEndedReason = 'by a lease after it sent TimeoutNow';
-
 class ConfirmedReadsWatch implements Watch {
   readonly sometimes = {
     'a read was confirmed while a snapshot was sent': 0,
@@ -86,11 +84,7 @@ class ConfirmedReadsWatch implements Watch {
     return leader;
   }
 
-  #onMessage(
-    server: ServerId,
-    event: ServerEvent,
-    { currentTerm, leadership }: ServerContext,
-  ): void {
+  #onMessage(server: ServerId, event: ServerEvent, { currentTerm, leadership }: ServerContext) {
     switch (event.type) {
       case 'AppendEntriesRequest':
       case 'InstallSnapshotRequest': {
@@ -109,22 +103,15 @@ class ConfirmedReadsWatch implements Watch {
         const { acknowledgedSentMs } = this.#leaderOf(server, currentTerm);
         // A response cannot acknowledge more than the follower has received.
         const sentMs = Math.min(event.sentMs, received.sentMs);
-        acknowledgedSentMs.set(
-          event.from,
-          Math.max(acknowledgedSentMs.get(event.from) ?? 0, sentMs),
-        );
+        const latestMs = Math.max(acknowledgedSentMs.get(event.from) ?? 0, sentMs);
+        acknowledgedSentMs.set(event.from, latestMs);
         return;
       }
       default:
     }
   }
 
-  #onReadRequest(
-    leader: LeaderTerm,
-    batch: number,
-    atMs: number,
-    { settings }: ServerContext,
-  ): void {
+  #onReadRequest(leader: LeaderTerm, batch: number, atMs: number, { settings }: ServerContext) {
     const committed = this.#committed;
     leader.reads.set(batch, { atMs, committed, electedTerm: this.#electedTerm });
     if (settings.leaseReads && leader.hasAbortedTransfer) {
@@ -171,7 +158,7 @@ class ConfirmedReadsWatch implements Watch {
     if (hasQuorumSince(leader, context, Math.floor(read.atMs))) return undefined;
     const { leaseReads, electionTimeoutMinMs, clockDriftPercentMax } = context.settings;
     if (!leaseReads) return 'although no majority has acknowledged a later message';
-    if (leader.hasSentTimeoutNow) return leaseEndedReason;
+    if (leader.hasSentTimeoutNow) return 'by a lease after it sent TimeoutNow';
     const leaseMs = electionTimeoutMinMs * (1 - clockDriftPercentMax / 100);
     if (hasQuorumSince(leader, context, nowMs - leaseMs)) return undefined;
     return `although no majority has acknowledged a message sent in the last ${leaseMs} ms`;

@@ -2,7 +2,7 @@
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
-import type { ShardClerks } from './shardClerks.js';
+import { ShardClerks } from './shardClerks.js';
 import type { ShardLab } from './shardLab.js';
 
 interface AppendOptions {
@@ -85,4 +85,12 @@ export class ExpectedValues {
     while (text.length < length) text += this.#lab.draw(2 ** 32).toString(36);
     return text.slice(0, length);
   }
+}
+
+/** Writes a random text of `length` characters to each key. */
+export function writeKeys(lab: ShardLab, keys: readonly string[], length: number) {
+  const clerks = new ShardClerks(lab);
+  const texts = new ExpectedValues(lab, clerks, keys);
+  texts.write(length);
+  return { texts, clerks };
 }

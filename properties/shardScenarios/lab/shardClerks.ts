@@ -20,10 +20,6 @@ import type { ShardLab } from './shardLab.js';
 const utf8 = new TextEncoder();
 const opcodes = { get: operation.get, put: operation.set, append: operation.append } as const;
 
-function isQuery({ type }: KvInput): boolean {
-  return type === 'get';
-}
-
 function commandOf(input: KvInput): Uint8Array {
   const value = input.type === 'get' ? [] : [utf8.encode(input.value)];
   return encodeCommand(opcodes[input.type], 0, utf8.encode(input.key), ...value);
@@ -104,7 +100,7 @@ class ClerkRouter {
 
   /** Returns undefined if a read times out. Writes have no timeout, since they may have applied. */
   *#sendOnce(group: string, input: KvInput): Task<string | undefined> {
-    const kind = isQuery(input) ? 'query' : 'command';
+    const kind = input.type === 'get' ? 'query' : 'command';
     const timeoutMs = kind === 'query' ? readTimeoutMs : undefined;
     const outcome = yield* this.#clientOf(group).ask(kind, commandOf(input), timeoutMs);
     if (outcome.type === 'done') return new TextDecoder().decode(outcome.bytes);

@@ -6,7 +6,7 @@ import type { ShardClerks } from './shardClerks.js';
 import type { ShardLab } from './shardLab.js';
 
 /** Pending requests must complete within this time after the workload stops, in ms. */
-const settledWithinMs = 20_000;
+export const settledWithinMs = 20_000;
 /** Maximum pause between calls, in ms per clerk. Scaling keeps the total request rate constant. */
 const pauseMsPerClerk = 10;
 
@@ -17,40 +17,25 @@ export interface WorkloadOptions {
 }
 
 /** Starts the workload, and returns the means to stop it. */
-export function startWorkload(
-  lab: ShardLab,
-  clerks: ShardClerks,
-  { count, keys }: WorkloadOptions,
-) {
-  const over = { isOver: false };
-  const pauseMs = count * pauseMsPerClerk;
-  const working = Array.from({ length: count }, (_, client) =>
-    lab.spawn(runClerk(lab, { clerk: clerks.clerk(), client, keys, pauseMs, over })),
-  );
+export function startWorkload(lab: ShardLab, clerks: ShardClerks, options: WorkloadOptions) {
+  const { count, keys } = options;
+  let isOver = false;
+  /** Runs one clerk: 50 % appends, 5 % writes and 45 % reads. */
+  function* runClerk(clerk: Clerk, client: number): Task {
+    for (let sequence = 0; !isOver; sequence++) {
+      const key = keys[lab.draw(keys.length)]!;
+      const roll = lab.draw(1_000);
+      if (roll < 500) yield* clerk.append(key, token(client, sequence));
+      else if (roll < 550) yield* clerk.put(key, token(client, sequence));
+      else yield* clerk.get(key);
+      yield lab.draw(count * pauseMsPerClerk);
+    }
+  }
+  const working = Array.from({ length: count }, (_, i) => lab.spawn(runClerk(clerks.clerk(), i)));
   return {
     end: () => {
-      over.isOver = true;
+      isOver = true;
       lab.join(working, settledWithinMs);
     },
   };
-}
-
-interface ClerkOptions {
-  readonly clerk: Clerk;
-  readonly client: number;
-  readonly keys: readonly string[];
-  readonly pauseMs: number;
-  readonly over: { readonly isOver: boolean };
-}
-
-/** Runs one clerk: 50 % appends, 5 % writes and 45 % reads. */
-function* runClerk(lab: ShardLab, { clerk, client, keys, pauseMs, over }: ClerkOptions): Task {
-  for (let sequence = 0; !over.isOver; sequence++) {
-    const key = keys[lab.draw(keys.length)]!;
-    const roll = lab.draw(1_000);
-    if (roll < 500) yield* clerk.append(key, token(client, sequence));
-    else if (roll < 550) yield* clerk.put(key, token(client, sequence));
-    else yield* clerk.get(key);
-    yield lab.draw(pauseMs);
-  }
 }
