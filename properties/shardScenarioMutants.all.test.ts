@@ -9,7 +9,7 @@ import { ShardArrivals } from '../services/shards/shardArrivals.js';
 import type { MoveCommand } from '../services/shards/shardOrder.js';
 import { ShardTable } from '../services/shards/shardTable.js';
 import { type Mutant, withMutant } from './mutants/mutant.js';
-import { playShardScenario } from './shardScenarios/lab/playShardScenario.js';
+import { playShardScenario } from './shardScenarios/shardScenario.js';
 import { shardScenarios } from './shardScenarios/shardScenarios.js';
 import { triesAll } from './support/sampling.js';
 

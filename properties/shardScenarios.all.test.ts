@@ -5,7 +5,7 @@
 import { describe, expect, it } from 'vitest';
 import { clientLaws } from './laws/clients/clientLaws.js';
 import { raftLaws } from './laws/raft/raftLaws.js';
-import { playShardScenario } from './shardScenarios/lab/playShardScenario.js';
+import { playShardScenario } from './shardScenarios/shardScenario.js';
 import { shardScenarios } from './shardScenarios/shardScenarios.js';
 import { playedRows } from './support/scenarioRows.js';
 

@@ -3,9 +3,11 @@
  * and simulated disks, with faults that the test injects. It is deterministic: two runs of a test
  * are identical, whatever the speed of the machine.
  */
-import { Subject, type Subscription } from 'rxjs';
+
+import { NEVER, Subject, type Subscription } from 'rxjs';
 import { jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { AsyncClient, type CallOptions } from '../actors/client/asyncClient.js';
+import type { RequestPort } from '../actors/client/sessionClient.js';
 import type { ClusterChange } from '../actors/cluster.js';
 import {
   type ChangeOptions,
@@ -14,17 +16,18 @@ import {
 } from '../actors/membership/changeMembers.js';
 import type { RaftEvent } from '../actors/observing/raftEvents.js';
 import { toStream } from '../actors/observing/stream.js';
+import { Router } from '../actors/routing/router.js';
 import type { Connection, ReadOptions } from '../actors/server.js';
 import type { ServerActor } from '../actors/serverActor.js';
 import type { Clock } from '../actors/time/clock.js';
+import type { ForwardRequest, Transport } from '../actors/transport/transport.js';
 import type { ServerId } from '../machines/entry.js';
+import { roleOf } from '../machines/server.js';
 import { lawsFor } from '../properties/laws/allLaws.js';
 import { benign } from '../sim/schedule.js';
-import { leaderOf } from '../sim/simulatedServer.js';
+import { leaderOf, type SimulatedServer } from '../sim/simulatedServer.js';
 import { Simulation } from '../sim/simulation.js';
 import { exactClock } from '../sim/time/exactClock.js';
-import { ClusterPort } from './clusterPort.js';
-import { InjectedFaults } from './injectedFaults.js';
 import { TimeKeeper } from './timeKeeper.js';
 
 export interface TestClusterOptions<C, R, Q = never, A = never> {
@@ -260,3 +263,144 @@ function isPromise(value: unknown): boolean {
 function jsonRoundTrip(value: unknown): unknown {
   return jsonCodec.decode(jsonCodec.encode(value));
 }
+
+type ServerFaultKind = 'crash' | 'pause';
+type EndFault = () => void;
+
+/** The faults that a test has injected into its cluster: partitions, crashes and pauses. */
+class InjectedFaults {
+  readonly #simulation: Simulation<any, any>;
+  /** The function that ends each active fault, keyed by kind and server id. */
+  readonly #activeFaults = new Map<string, EndFault>();
+  #partitions: readonly EndFault[] = [];
+
+  constructor(simulation: Simulation<any, any>) {
+    this.#simulation = simulation;
+  }
+
+  /** Drops all messages between different groups. A server that is in no group is isolated. */
+  partition(groups: readonly (readonly ServerId[])[]): void {
+    const groupOf = new Map<number, number>();
+    groups.forEach((ids, group) => {
+      for (const id of ids) {
+        const { number } = this.#server(id);
+        if (groupOf.has(number)) throw new RangeError(`${id} is in two groups`);
+        groupOf.set(number, group);
+      }
+    });
+    const { weather } = this.#simulation.surroundings;
+    const cuts = (from: number, to: number) => {
+      const [fromGroup, toGroup] = [groupOf.get(from), groupOf.get(to)];
+      return from !== to && (fromGroup === undefined || fromGroup !== toGroup);
+    };
+    this.#partitions = [...this.#partitions, weather.add({ cuts, mattered: () => {} })];
+  }
+
+  heal(): void {
+    for (const end of this.#partitions) end();
+    this.#partitions = [];
+  }
+
+  /** Starts a fault. Idempotent, like `end`. */
+  begin(kind: ServerFaultKind, id: ServerId): void {
+    const { number: server } = this.#server(id);
+    const key = `${kind} ${id}`;
+    if (!this.#activeFaults.has(key))
+      this.#activeFaults.set(key, this.#simulation.begin({ kind, server }));
+  }
+
+  end(kind: ServerFaultKind, id: ServerId): void {
+    this.#server(id);
+    const key = `${kind} ${id}`;
+    this.#activeFaults.get(key)?.();
+    this.#activeFaults.delete(key);
+  }
+
+  /** Summarizes the state of the servers and the network, for error messages. */
+  describe(): string {
+    const servers = this.#simulation.servers.map(
+      (server) => `${server.id} ${describeServer(server)}`,
+    );
+    const partitionNote = this.#partitions.length > 0 ? '; the network is partitioned' : '';
+    return `At ${Math.round(this.#simulation.nowMs)} ms: ${servers.join(', ')}${partitionNote}`;
+  }
+
+  #server(id: ServerId): SimulatedServer {
+    const { servers } = this.#simulation;
+    const match = servers.find((server) => server.id === id);
+    if (match !== undefined) return match;
+    throw new RangeError(`there is no server ${id}, only ${servers.map((s) => s.id).join(', ')}`);
+  }
+}
+
+function describeServer({ actor, isPaused }: SimulatedServer): string {
+  if (actor === undefined || actor.isStopped) return 'is down';
+  const { snapshot } = actor;
+  if (snapshot === undefined) return 'is starting';
+  const { currentTerm, commitIndex } = snapshot.context;
+  const pauseNote = isPaused ? ', and is paused' : '';
+  return `is ${roleOf(snapshot)} in term ${currentTerm}, committed to ${commitIndex}${pauseNote}`;
+}
+
+/** Timeout for a server's response, in virtual ms. */
+const responseTimeoutMs = 250;
+/** A watch returns after `holdMs` virtual ms at the latest, since its server may have crashed. */
+const watchOptions = { holdMs: 100 };
+
+const noServerRunning = { type: 'notDone', reason: 'no server is running' } as const;
+const leaderChanged = { type: 'notDone', reason: 'another server leads now' } as const;
+
+/**
+ * Connects the cluster's own client directly to the leader. Requests bypass the simulated network,
+ * so no injected fault affects them. A leader responds to a command in the step that commits it,
+ * before the command's effects can be observed.
+ */
+class ClusterPort implements RequestPort {
+  readonly #servers: readonly SimulatedServer[];
+  readonly #clock: Clock;
+  readonly #routers = new WeakMap<ServerActor, Router>();
+
+  constructor(servers: readonly SimulatedServer[], clock: Clock) {
+    this.#servers = servers;
+    this.#clock = clock;
+  }
+
+  request(request: ForwardRequest, done: Parameters<RequestPort['request']>[1]): void {
+    const actor = this.targetServer();
+    if (actor === undefined) return done(noServerRunning);
+    this.#routerOf(actor).request(request, done);
+  }
+
+  /** Returns the leader or, if there is none, any running server. */
+  targetServer(): ServerActor | undefined {
+    const running = this.#servers.filter(({ actor, isPaused }) => actor?.snapshot && !isPaused);
+    return (leaderOf(this.#servers) ?? running[0])?.actor;
+  }
+
+  #routerOf(actor: ServerActor): Router {
+    const cached = this.#routers.get(actor);
+    if (cached !== undefined) return cached;
+    const router = new Router({
+      actor,
+      transport: rejectingTransport,
+      clock: this.#clock,
+      encodeValue: (value) => jsonCodec.encode(value),
+      timeoutMs: responseTimeoutMs,
+      watches: watchOptions,
+    });
+    this.#routers.set(actor, router);
+    return router;
+  }
+}
+
+/** A transport that rejects every forwarded request, so the client retries at the new leader. */
+const rejectingTransport: Transport = {
+  messages$: NEVER,
+  notices$: NEVER,
+  forwarded$: NEVER,
+  clients$: NEVER,
+  open: (_options, done) => done(undefined),
+  send: () => {},
+  forward: () => ({ request: (_request, respond) => respond(leaderChanged), close: () => {} }),
+  close: (done) => done(),
+};

@@ -3,7 +3,7 @@
 import type { CampaignShard } from '../cli/simulator/campaignScope.js';
 import { clientLaws } from '../properties/laws/clients/clientLaws.js';
 import { raftLaws } from '../properties/laws/raft/raftLaws.js';
-import { playShardScenario } from '../properties/shardScenarios/lab/playShardScenario.js';
+import { playShardScenario } from '../properties/shardScenarios/shardScenario.js';
 import { shardScenarios } from '../properties/shardScenarios/shardScenarios.js';
 import { playScenario } from '../sim/scenarios/lab/playScenario.js';
 import { scenarios } from '../sim/scenarios/scenarios.js';

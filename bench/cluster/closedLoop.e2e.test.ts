@@ -1,9 +1,9 @@
 import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
+import type { Load, LoadGenerator } from './closedLoop.js';
 import { grpcGenerator } from './grpcLoad.js';
 import { putRequest } from './grpcMessage.js';
-import type { Load, LoadGenerator } from './load.js';
 import { encodeRespCommand, respGenerator } from './respLoad.js';
 import { benchValue, keyName } from './workload.js';
 

@@ -1,4 +1,6 @@
 /** Load generator for etcd's KV service: pre-encoded gRPC calls, multiplexed on each connection. */
+
+import type { Load, LoadGenerator } from './closedLoop.js';
 import { type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { concatenate, putRequest, rangeRequest } from './grpcMessage.js';
 import {
@@ -15,7 +17,6 @@ import {
   streamIdAt,
   windowUpdate,
 } from './http2Frame.js';
-import type { Load, LoadGenerator } from './load.js';
 import { benchValue, keyName, type OperationKind, RequestBlock, valueBytes } from './workload.js';
 
 /** One kind of call on etcd's KV service. */

@@ -1,7 +1,8 @@
 /** Load generator for the Redis protocol: pre-encoded requests over any number of connections. */
+
+import type { Load, LoadGenerator } from './closedLoop.js';
 import { type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { concatenate } from './grpcMessage.js';
-import type { Load, LoadGenerator } from './load.js';
 import { ReplyScanner, replyAt } from './respReply.js';
 import { benchValue, type OperationKind, RequestBlock, valueBytes } from './workload.js';
 

@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { countSyncedWrites, type Interval, parseSyncs } from './syncTrace.js';
+import {
+  countSyncedWrites,
+  flushesBetween,
+  type Interval,
+  parseFlushCounts,
+  parseSyncs,
+} from './syncTrace.js';
 
 const noDescriptors = new Set<number>();
 
@@ -67,5 +73,23 @@ describe('a write that was synced on a majority', () => {
 
   it('does not count two syncs of the same server', () => {
     expect(countSyncedWrites([write], [[within, within], [], []], 2)).toBe(0);
+  });
+});
+
+describe('flush counts in /proc/diskstats', () => {
+  it('are in the second to last column', () => {
+    const diskstats = ' 254  0 vda 36 8 360 149 400 179 246 53 0 62 211 33 46 520 27 18200 62\n';
+    expect(parseFlushCounts(diskstats)).toEqual(new Map([['vda', 18_200]]));
+  });
+
+  it('are missing if the kernel does not count them', () => {
+    expect(parseFlushCounts(' 8 0 sda 1 2 3 4 5 6 7 8 9 10 11\n')).toEqual(new Map());
+  });
+
+  it('are compared per disk, and the largest increase counts', () => {
+    const before = new Map(Object.entries({ sda: 900, sdb: 10 }));
+    const after = new Map(Object.entries({ sda: 905, sdb: 60 }));
+    expect(flushesBetween(before, after)).toBe(50);
+    expect(flushesBetween(new Map(), new Map())).toBe(0);
   });
 });

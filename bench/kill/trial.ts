@@ -1,5 +1,4 @@
 /** Runs a trial: injects one fault per round under load, and records what clients observe. */
-
 import type { ServerStatus } from '../../cli/cluster/clusterPolling.js';
 import { sleep, waitFor } from '../../cli/polling.js';
 import { type ProcessCluster, type ServerIndex, serverIndexOf } from '../harness/processCluster.js';
@@ -16,7 +15,6 @@ import {
   type Round,
   type RoundPlanOptions,
 } from './rounds.js';
-import { StallMonitor } from './stallMonitor.js';
 import { roundLine } from './summary.js';
 
 const firstAckTimeoutMs = 60_000;
@@ -199,4 +197,34 @@ async function runRound(
 
 function leaderLabel({ id, term }: ServerStatus): string {
   return `${id} in ${term}`;
+}
+
+const stallSampleMs = 5;
+
+/** Measures event-loop stalls of this process, during which the load neither sends nor receives. */
+export class StallMonitor {
+  readonly #timer: NodeJS.Timeout;
+  #lastTickMs = performance.now();
+  #longestMs = 0;
+
+  constructor() {
+    this.#timer = setInterval(() => this.#tick(), stallSampleMs);
+  }
+
+  /** Returns the longest stall since the previous call. */
+  takeLongestMs(): number {
+    const longestMs = this.#longestMs;
+    this.#longestMs = 0;
+    return longestMs;
+  }
+
+  stop(): void {
+    clearInterval(this.#timer);
+  }
+
+  #tick(): void {
+    const nowMs = performance.now();
+    this.#longestMs = Math.max(this.#longestMs, nowMs - this.#lastTickMs - stallSampleMs);
+    this.#lastTickMs = nowMs;
+  }
 }

@@ -1,14 +1,25 @@
 /** Benchmarks sharding: throughput of several groups, cost of a move, and size of a rebalance. */
 
-import { slotCount } from '../../services/kv/store/keySlot.js';
+import { sleep } from '../../cli/polling.js';
+import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
+import { keySlot, slotCount } from '../../services/kv/store/keySlot.js';
 import { subtractRange } from '../../services/shardable/shardRanges.js';
+import { type Load, type LoadResult, runAndClose } from '../cluster/closedLoop.js';
+import { RespClient } from '../cluster/respClient.js';
+import { respGenerator } from '../cluster/respLoad.js';
+import { benchKeys, valueBytes } from '../cluster/workload.js';
 import { withCluster } from '../harness/processCluster.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { RaftchartCluster } from '../harness/raftchartCluster.js';
-import type { Print } from '../table.js';
-import { measureMove } from './measureMove.js';
-import { applyPlanChange, settledGroups } from './shardedCluster.js';
-import { compareThroughput } from './throughput.js';
+import { median } from '../percentile.js';
+import { formatNumber, type Print, tableLines } from '../table.js';
+import {
+  applyPlanChange,
+  keysInSlots,
+  leaderPort,
+  prepareMove,
+  settledGroups,
+} from './shardedCluster.js';
 
 /** Prints each missed target, and returns whether all were met. */
 export async function run(print: Print): Promise<boolean> {
@@ -44,4 +55,281 @@ async function measureJoin(cluster: RaftchartCluster, print: Print): Promise<str
     .reduce((sum, { first, last }) => sum + last - first + 1, 0);
   print(`A third group joins two: ${moved} slots move (≤ ${movedSlotsMax})`);
   return moved <= movedSlotsMax ? [] : [`missed: a join moves ${moved} slots`];
+}
+
+/** `ratioMin`: regression threshold for the throughput of three groups relative to one. */
+const workloads = [
+  { outstanding: 64, ratioMin: 0.65 },
+  { outstanding: 256, ratioMin: 0.8 },
+];
+/** Many short rounds, so that noise affects both clusters equally. */
+const rounds = 40;
+const roundMs = 400;
+/** Long enough for the JIT to compile the leader and follower paths in every process. */
+const warmUpMs = 10_000;
+
+/** Compares the write throughput of three groups with that of one. Returns missed targets. */
+async function compareThroughput(
+  oneGroup: RaftchartCluster,
+  threeGroups: RaftchartCluster,
+  print: Print,
+): Promise<readonly string[]> {
+  const missed: string[] = [];
+  const rows: string[][] = [];
+  for (const { outstanding, ratioMin } of workloads) {
+    const [baselineRate, rate] = await measureRates([oneGroup, threeGroups], outstanding);
+    const ratio = rate! / baselineRate!;
+    const rates = [baselineRate!, rate!].map(formatNumber);
+    rows.push([`${outstanding}`, ...rates, ratio.toFixed(2), `${ratioMin}`]);
+    if (ratio < ratioMin) {
+      const label = `SET, ${outstanding} outstanding`;
+      missed.push(
+        `missed: ${label}: three groups reach ${ratio.toFixed(2)} of the throughput of one`,
+      );
+    }
+  }
+  print('SETs per second over all alternating rounds; both clusters have three processes');
+  const header = ['outstanding', 'one group', 'three groups', 'ratio', 'at least'];
+  for (const line of tableLines(header, rows)) print(line);
+  return missed;
+}
+
+/** Returns the SETs per second of each cluster. */
+async function measureRates(
+  clusters: readonly RaftchartCluster[],
+  outstanding: number,
+): Promise<number[]> {
+  const totals: { readonly load: Load; operations: number; seconds: number }[] = [];
+  try {
+    for (const cluster of clusters) {
+      const load = await openGroupLoad(cluster, outstanding);
+      totals.push({ load, operations: 0, seconds: 0 });
+      await load.run({ ms: warmUpMs });
+    }
+    for (let round = 0; round < rounds; round++) {
+      for (const total of totals) {
+        const { operations, seconds } = await total.load.run({ ms: roundMs });
+        total.operations += operations;
+        total.seconds += seconds;
+      }
+    }
+    return totals.map(({ operations, seconds }) => operations / seconds);
+  } finally {
+    for (const { load } of totals) load.close();
+  }
+}
+
+/** Returns the benchmark keys that hash to a group's slots. */
+function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[] {
+  return benchKeys.filter((key) => {
+    const slot = keySlot(new TextEncoder().encode(key));
+    return ranges.some(({ first, last }) => first <= slot && slot <= last);
+  });
+}
+
+/** Divides `outstanding` evenly among the groups' leaders, as a cluster-aware client would. */
+async function openGroupLoad(cluster: RaftchartCluster, outstanding: number): Promise<Load> {
+  const groups = await settledGroups(cluster);
+  const loads: Load[] = [];
+  for (const [i, group] of groups.entries()) {
+    const share =
+      Math.floor(outstanding / groups.length) + (i < outstanding % groups.length ? 1 : 0);
+    const generator = respGenerator(1, keysOf(group));
+    loads.push(await generator.open(leaderPort(cluster, group), 'set', share));
+  }
+  return {
+    run: async (stop) => combineResults(await Promise.all(loads.map((load) => load.run(stop)))),
+    close: () => {
+      for (const load of loads) load.close();
+    },
+  };
+}
+
+/** Combines the results of concurrent loads. Latencies are those of the slowest. */
+function combineResults(results: readonly LoadResult[]): LoadResult {
+  const maxOf = (field: keyof LoadResult) => Math.max(...results.map((result) => result[field]));
+  return {
+    operations: results.reduce((sum, { operations }) => sum + operations, 0),
+    seconds: maxOf('seconds'),
+    // All loads run in this process, so each reports the CPU time of all.
+    cpuSeconds: maxOf('cpuSeconds'),
+    p50Ms: maxOf('p50Ms'),
+    p99Ms: maxOf('p99Ms'),
+  };
+}
+
+const movingKeyCount = 100_000;
+/** These slots do not move, and receive the concurrent writes. */
+const stationarySlots = { first: 12_288, last: slotCount - 1 };
+const movingSlots = { first: 0, last: stationarySlots.first - 1 };
+const outstanding = 16;
+const baselineMs = 1_000;
+
+/** Regression thresholds, relative to the time to write the keys, so that they fit any machine. */
+const [speedupMin, downtimePercentMax] = [1.8, 5];
+
+/** Number of timed moves after the first, and also of moves that are probed for unavailability. */
+const repeats = 4;
+
+/** Performs a move, and resolves with its duration in ms. */
+type Move = () => Promise<number>;
+
+interface MoveResult {
+  readonly megabytesPerSecond: number;
+  readonly speedup: number;
+  readonly p99Ratio: number;
+}
+
+/**
+ * Moves the keys back and forth, prints a table, and returns a line for each missed target. The
+ * first move warms up the JIT and does not count.
+ */
+async function measureMove(cluster: RaftchartCluster, print: Print): Promise<string[]> {
+  const [from, to] = (await settledGroups(cluster)).map(({ name }) => name) as [string, string];
+  await applyPlanChange(cluster, { type: 'move', first: 0, last: slotCount - 1, group: from });
+  const [group] = await settledGroups(cluster);
+  const port = leaderPort(cluster, group!);
+  const keys = keysInSlots(movingSlots, movingKeyCount);
+  const writeMs = await writeKeys(port, keys);
+
+  const stationaryKeys = keysInSlots(stationarySlots, 1_000);
+  const load = await respGenerator(1, stationaryKeys).open(port, 'set', outstanding);
+  const bytes = keys.length * (valueBytes + keys[0]!.length);
+  let destination = from;
+  const nextMove = () => {
+    destination = destination === from ? to : from;
+    return prepareMove(cluster, { ...movingSlots, group: destination });
+  };
+  try {
+    const moves: MoveResult[] = [];
+    while (moves.length <= repeats)
+      moves.push(await timeMove(load, bytes, writeMs, await nextMove()));
+    // The probes add load, so they run only during untimed moves.
+    const unavailableMs = await measureUnavailability(port, keys.slice(0, 32), load, nextMove);
+    return report(moves, unavailableMs, writeMs, print);
+  } finally {
+    load.close();
+  }
+}
+
+async function timeMove(load: Load, bytes: number, writeMs: number, move: Move) {
+  await load.run({ ms: baselineMs });
+  const before = await load.run({ ms: baselineMs });
+  const moved = move();
+  const [durationMs, during] = await Promise.all([moved, load.run({ ended: moved })]);
+  return {
+    megabytesPerSecond: bytes / 1e6 / (durationMs / 1_000),
+    speedup: writeMs / durationMs,
+    p99Ratio: during.p99Ms / before.p99Ms,
+  };
+}
+
+/** Returns the longest unavailability of a moving key, less its longest earlier wait, in ms. */
+async function measureUnavailability(
+  port: number,
+  keys: readonly string[],
+  load: Load,
+  nextMove: () => Promise<Move>,
+): Promise<number> {
+  const probe = new AvailabilityProbe(port, keys);
+  let longestMs = 0;
+  try {
+    for (let remaining = repeats; remaining > 0; remaining--) {
+      const move = await nextMove();
+      probe.takeLongestMs();
+      await load.run({ ms: baselineMs });
+      const baselineWaitMs = probe.takeLongestMs();
+      const moved = move();
+      await Promise.all([moved, load.run({ ended: moved })]);
+      // Lets the probes of the last slots receive their responses.
+      await sleep(200);
+      longestMs = Math.max(longestMs, probe.takeLongestMs() - baselineWaitMs);
+    }
+    return longestMs;
+  } finally {
+    await probe.stop();
+  }
+}
+
+function report(
+  [first, ...later]: readonly MoveResult[],
+  unavailableMs: number,
+  writeMs: number,
+  print: Print,
+): string[] {
+  const medianOf = (field: keyof MoveResult) => median(later.map((move) => move[field]));
+  const cellsOf = (field: keyof MoveResult) => [
+    formatNumber(first![field]),
+    formatNumber(medianOf(field)),
+  ];
+  const speedup = medianOf('speedup');
+  const percent = (100 * unavailableMs) / writeMs;
+  print(
+    `${movingKeyCount} keys of ${valueBytes} bytes move while ${outstanding} SETs are in flight`,
+  );
+  print(`Writing these keys took ${formatNumber(writeMs)} ms`);
+  const rows = [
+    ['MB/s', ...cellsOf('megabytesPerSecond'), ''],
+    ['speed relative to writing the keys', ...cellsOf('speedup'), `≥ ${speedupMin}`],
+    ['p99 of other slots, relative to before', ...cellsOf('p99Ratio'), ''],
+    ['longest unavailability of a slot, ms', '', formatNumber(unavailableMs), ''],
+    [
+      'the same in % of the time to write the keys',
+      '',
+      formatNumber(percent),
+      `≤ ${downtimePercentMax}`,
+    ],
+  ];
+  for (const line of tableLines(['', 'first move', 'later', 'target'], rows)) print(line);
+  const slow = `missed: a move is ${formatNumber(speedup)} times as fast as writing`;
+  const unavailable = `missed: a slot was unavailable for ${formatNumber(unavailableMs)} ms`;
+  return [
+    ...(speedup >= speedupMin ? [] : [slow]),
+    ...(percent <= downtimePercentMax ? [] : [unavailable]),
+  ];
+}
+
+/** Writes the keys, and returns the time taken in ms. */
+async function writeKeys(port: number, keys: readonly string[]): Promise<number> {
+  const load = await respGenerator(1, keys).open(port, 'set', 256);
+  return 1_000 * (await runAndClose(load, { operations: keys.length })).seconds;
+}
+
+const probeIntervalMs = 10;
+
+/** Writes some keys at a low rate, and tracks the longest time between two responses. */
+class AvailabilityProbe {
+  readonly #loops: readonly Promise<void>[];
+  #longestMs = 0;
+  #isStopped = false;
+
+  /** Opens one connection per key to the process at `port`. */
+  constructor(port: number, keys: readonly string[]) {
+    this.#loops = keys.map((key) => this.#probe(port, key));
+  }
+
+  /** Returns the longest time between two responses since the last call, sleep included. */
+  takeLongestMs(): number {
+    const longestMs = this.#longestMs;
+    this.#longestMs = 0;
+    return longestMs;
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    await Promise.all(this.#loops);
+  }
+
+  async #probe(port: number, key: string): Promise<void> {
+    const client = new RespClient(port);
+    let lastResponseMs = performance.now();
+    while (!this.#isStopped) {
+      await sleep(probeIntervalMs);
+      await client.command('SET', key, 'written');
+      const nowMs = performance.now();
+      this.#longestMs = Math.max(this.#longestMs, nowMs - lastResponseMs);
+      lastResponseMs = nowMs;
+    }
+    client.close();
+  }
 }

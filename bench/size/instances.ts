@@ -10,8 +10,7 @@ import { waitFor } from '../../cli/polling.js';
 import type { Instances } from '../../services/replicated/instances.js';
 import { replicate } from '../../services/replicated/replicate.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
-import { liveBytes } from './liveBytes.js';
-import { readSnapshot } from './loopPauses.js';
+import { liveBytes, readSnapshot } from './loopPauses.js';
 
 const defaultInstances = 100_000;
 const serverCount = 3;

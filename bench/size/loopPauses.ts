@@ -1,6 +1,9 @@
-/** Records how long each step of some work blocks the event loop, including garbage collection. */
+/** Measures this process's event-loop pauses and live memory. */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { percentile } from '../percentile.js';
 
+/** Records how long each step of some work blocks the event loop, including garbage collection. */
 export class LoopPauses {
   readonly #stepsMs: number[] = [];
   #stepStartMs = performance.now();
@@ -43,4 +46,14 @@ export async function readSnapshot(
     await pauses.endStep();
   }
   return { freezeMs, pauses, bytes };
+}
+
+/** Returns the bytes on the heap and in array buffers after two full garbage collections. Slow. */
+export function liveBytes(): number {
+  setFlagsFromString('--expose-gc');
+  const collect = runInNewContext('gc') as () => void;
+  collect();
+  collect(); // frees the off-heap memory of objects that the first pass found dead
+  const { heapUsed, external } = process.memoryUsage();
+  return heapUsed + external; // array buffers are part of `external`
 }

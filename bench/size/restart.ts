@@ -7,7 +7,7 @@ import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import { type Entry, proposal } from '../../machines/entry.js';
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
-import { runAndClose } from '../cluster/load.js';
+import { runAndClose } from '../cluster/closedLoop.js';
 import { benchValue, keyName } from '../cluster/workload.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';

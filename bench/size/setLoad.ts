@@ -1,6 +1,7 @@
 /** A load of SETs over one connection, for any number of distinct keys. */
+
+import type { Load } from '../cluster/closedLoop.js';
 import { openClosedLoop } from '../cluster/closedLoop.js';
-import type { Load } from '../cluster/load.js';
 import { encodeRespCommand, okReplyBytes } from '../cluster/respLoad.js';
 import { ReplyScanner, replyAt } from '../cluster/respReply.js';
 import { benchValue, keyName } from '../cluster/workload.js';

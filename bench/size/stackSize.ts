@@ -8,7 +8,7 @@ import { cpSync, lstatSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
-import { type Load, runAndClose } from '../cluster/load.js';
+import { type Load, runAndClose } from '../cluster/closedLoop.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import { createMonitoredServers, findLeader, type MonitoredServer } from './monitoredServer.js';

@@ -5,9 +5,9 @@
  */
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
+import { type Load, runAndClose } from '../cluster/closedLoop.js';
 import { type GrpcOperation, grpcGenerator, openGrpcLoad } from '../cluster/grpcLoad.js';
 import { concatenate, putAllRequest, rangeToRequest } from '../cluster/grpcMessage.js';
-import { type Load, runAndClose } from '../cluster/load.js';
 import { RespClient } from '../cluster/respClient.js';
 import {
   encodeRespCommand,

@@ -1,9 +1,9 @@
 /** The MIT labs' challenge tests: moved data is deleted, and failed groups block no others. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
-import { evenKeys, slotOf } from './lab/evenKeys.js';
-import { ExpectedValues, writeKeys } from './lab/expectedValues.js';
+import { evenKeys, slotOf } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';
+import { ExpectedValues, writeKeys } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /** Three replicas of thirty 1,000-byte values, plus allowances for logs and migrating data. */

@@ -2,10 +2,9 @@
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';
-import { slotOf } from './lab/evenKeys.js';
-import { writeKeys } from './lab/expectedValues.js';
+import { slotOf } from './lab/shardClerks.js';
 import type { ShardLab } from './lab/shardLab.js';
-import { startWorkload } from './lab/workload.js';
+import { startWorkload, writeKeys } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
 
 export const sixtyKeys = Array.from({ length: 60 }, (_, number) => String(number));

@@ -1,7 +1,30 @@
 /** A sharding scenario: one test of the MIT labs, as a function of the test harness. */
-import type { ShardLab, ShardLabSettings } from './lab/shardLab.js';
+import type { Law } from '../../sim/law.js';
+import { failureOf } from '../../sim/scenarios/lab/playScenario.js';
+import { ShardLab, type ShardLabSettings } from './lab/shardLab.js';
 
 export interface ShardScenario extends ShardLabSettings {
   /** Throws `ScenarioFailed` if one of the scenario's assertions fails. */
   run(lab: ShardLab): void;
+}
+
+export interface ShardScenarioResult {
+  readonly row: string;
+  readonly seed: number;
+  /** The failed assertion or invariant, if any. */
+  readonly failure: string | undefined;
+  readonly virtualMs: number;
+  /** A hash of the run. The same scenario and seed give the same digest. */
+  readonly digest: string;
+}
+
+/** Runs the scenario, checking the given invariants in each cluster. */
+export function playShardScenario(
+  scenario: ShardScenario,
+  seed: number,
+  laws: readonly Law[] = [],
+): ShardScenarioResult {
+  const lab = new ShardLab({ scenario, seed, laws });
+  const failure = failureOf(() => scenario.run(lab), lab);
+  return { row: scenario.row, seed, failure, virtualMs: lab.nowMs, digest: lab.digest };
 }

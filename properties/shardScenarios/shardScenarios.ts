@@ -2,12 +2,10 @@
 
 import * as challenges from './challenges.js';
 import * as changing from './changingGroups.js';
-import * as concurrent from './concurrentChanges.js';
 import * as controller from './configurationChanges.js';
 import * as failures from './controllerFailures.js';
 import * as many from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
-import * as fixed from './staticShards.js';
 
 /** In the order of the table: C1 to C10, S1 to S14, then 5A to 5C. */
 export const shardScenarios: readonly ShardScenario[] = [
@@ -21,17 +19,17 @@ export const shardScenarios: readonly ShardScenario[] = [
   controller.multiConcurrentChanges,
   controller.multiMinimalTransfer,
   controller.agreeOnConfiguration,
-  fixed.staticShards,
-  fixed.rejection,
+  changing.staticShards,
+  changing.rejection,
   changing.joinLeave,
   changing.snapshotsAfterMoves,
   changing.missChange,
-  concurrent.concurrentChanges1,
-  concurrent.concurrentChanges2,
-  concurrent.concurrentChanges3,
+  changing.concurrentChanges1,
+  changing.concurrentChanges2,
+  changing.concurrentChanges3,
   changing.unreliableChanges1,
-  concurrent.unreliableChanges2,
-  concurrent.unreliableChanges3,
+  changing.unreliableChanges2,
+  changing.unreliableChanges3,
   challenges.deleteChallenge,
   challenges.unaffectedChallenge,
   challenges.partialChallenge,

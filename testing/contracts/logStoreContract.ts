@@ -4,9 +4,19 @@ import type {
   Recovered,
   SnapshotReader,
   SnapshotWriter,
+  Write,
 } from '../../actors/store/logStore.js';
 import { entryKinds } from '../../machines/entry.js';
-import { check, checkAll, codeOf, errorOf, resultOf } from './contractHelpers.js';
+import type { LogBase } from '../../machines/log.js';
+import {
+  check,
+  checkAll,
+  codeOf,
+  decodeUtf8,
+  encodeUtf8,
+  errorOf,
+  resultOf,
+} from './contractHelpers.js';
 import {
   appendDurably,
   bootstrapStore,
@@ -19,9 +29,312 @@ import {
   textEntry,
   voteWrite,
 } from './logStoreHelpers.js';
-import { compactionTests, logAfterSnapshotTests, snapshotTests } from './logStoreSnapshots.js';
 import type { LogStoreUnderTest } from './logStoreUnderTest.js';
 import { type ContractTests, type Runner, registerTests } from './runner.js';
+
+const snapshotTests: ContractTests<LogStoreUnderTest> = {
+  async 'are kept as they were written'({ store, reopen }) {
+    await openAndBootstrap(store);
+    await appendDurably(store, entryWrites(1, 5));
+    await writeSnapshot(store, baseAt(3), 'one ', '', 'two');
+    const reopened = await reopen();
+    checkSnapshotAndLog(await openStore(reopened), 3, 5);
+    check((await readSnapshot(reopened, baseAt(3))) === 'one two', 'the snapshot is complete');
+  },
+
+  async 'can be read in chunks'({ store }) {
+    await openAndBootstrap(store);
+    await writeSnapshot(store, baseAt(3), '0123456789');
+    const reader = await openSnapshot(store, baseAt(3));
+    check(reader.length === 10, 'the length is known');
+    const parts = [
+      await readPart(reader, 0, 3),
+      await readPart(reader, 3, 5),
+      await readPart(reader, 8, 9),
+    ];
+    check(String(parts) === '012,34567,89', `not ${String(parts)}`);
+    reader.close();
+  },
+
+  async 'are not visible before they are committed'({ store, reopen }) {
+    await openAndBootstrap(store);
+    await appendDurably(store, entryWrites(1, 5));
+    await writeSnapshot(store, baseAt(2), 'whole');
+    const writer = await beginSnapshot(store, baseAt(4));
+    await resultOf((done) => writer.write(encodeUtf8('part'), done));
+    check(
+      (await errorOf((done) => store.openSnapshot(baseAt(4), done))) !== undefined,
+      'not visible',
+    );
+    const reopened = await reopen();
+    checkSnapshotAndLog(await openStore(reopened), 2, 5);
+    check((await readSnapshot(reopened, baseAt(2))) === 'whole', 'the previous snapshot is intact');
+  },
+
+  async 'leave nothing behind when they are abandoned'({ store, reopen }) {
+    await openAndBootstrap(store);
+    const writer = await beginSnapshot(store, baseAt(4));
+    await resultOf((done) => writer.write(encodeUtf8('part'), done));
+    writer.abandon();
+    writer.abandon();
+    const error = await errorOf((done) => writer.commit(done));
+    check(error !== undefined, 'an abandoned snapshot cannot be committed');
+    await closeStore(store);
+    checkRecovered(await openStore(await reopen()));
+  },
+
+  async 'are kept if they are abandoned after the commit'({ store }) {
+    await openAndBootstrap(store);
+    const writer = await beginSnapshot(store, baseAt(4));
+    await resultOf((done) => writer.write(encodeUtf8('whole'), done));
+    await resultOf((done) => writer.commit(done));
+    writer.abandon();
+    check((await readSnapshot(store, baseAt(4))) === 'whole', 'the snapshot is kept');
+  },
+
+  async 'can be written concurrently, even for the same index'({ store, reopen }) {
+    await openAndBootstrap(store);
+    const bases = [baseAt(5), baseAt(7), baseAt(5)];
+    const writers = await Promise.all(bases.map((base) => beginSnapshot(store, base)));
+    for (const text of ['a', 'b'])
+      for (const writer of writers) await resultOf((done) => writer.write(encodeUtf8(text), done));
+    for (const position of [0, 2, 1]) await resultOf((done) => writers[position]!.commit(done));
+    const reopened = await reopen();
+    check((await openStore(reopened)).snapshot?.index === 7, 'the newest wins');
+    check((await readSnapshot(reopened, baseAt(7))) === 'ab', 'the newest is complete');
+  },
+
+  async 'may be committed after a newer one'({ store, reopen }) {
+    await openAndBootstrap(store);
+    const late = await beginSnapshot(store, baseAt(5));
+    await writeSnapshot(store, baseAt(7), 'newer');
+    await resultOf((done) => late.commit(done));
+    const reopened = await reopen();
+    check((await openStore(reopened)).snapshot?.index === 7, 'the newest wins');
+  },
+
+  async 'fail to open with a one-line error if they do not exist'({ store }) {
+    await openAndBootstrap(store);
+    await writeSnapshot(store, baseAt(5), 'a');
+    for (const base of [baseAt(4), baseAt(5, 2)]) {
+      const error = await errorOf((done) => store.openSnapshot(base, done));
+      check(error !== undefined && !error.message.includes('\n'), `rejected: ${String(error)}`);
+    }
+  },
+
+  async 'stay readable while they are open'({ store }) {
+    await openAndBootstrap(store);
+    await appendDurably(store, entryWrites(1, 9));
+    await writeSnapshot(store, baseAt(5), 'older');
+    const reader = await openSnapshot(store, baseAt(5));
+    await writeSnapshot(store, baseAt(8), 'newer');
+    store.compact(8);
+    await appendDurably(store, entryWrites(10, 11));
+    check((await readPart(reader, 0, 5)) === 'older', 'the older snapshot is still readable');
+    reader.close();
+    check((await readSnapshot(store, baseAt(8))) === 'newer', 'the newer snapshot exists');
+  },
+};
+
+const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
+  async 'restarts after a snapshot from the leader'({ store, reopen }) {
+    await openAndBootstrap(store);
+    await appendDurably(store, entryWrites(1, 5));
+    await writeSnapshot(store, baseAt(20, 2), 'from the leader');
+    await appendDurably(store, [{ ...voteWrite(6, 2, undefined), base: baseAt(20, 2) }]);
+    const reopened = await reopen();
+    const expected = { currentTerm: 2 };
+    checkRecovered(await openStore(reopened), {
+      ...expected,
+      snapshot: baseAt(20, 2),
+      base: baseAt(20, 2),
+    });
+    await appendDurably(reopened, entryWrites(21, 22, { term: 2, number: 1 }));
+    const third = await openStore(await reopen());
+    check(checkSnapshotAndLog(third, 20, 22).term === 2, 'the log continues after the snapshot');
+  },
+
+  async 'can restart and append in one write'({ store, reopen }) {
+    await openAndBootstrap(store);
+    await appendDurably(store, entryWrites(1, 5));
+    await writeSnapshot(store, baseAt(3, 2), 'another 3');
+    const newEntries = [textEntry(4, 2, 'four'), textEntry(5, 2, 'five')];
+    await appendDurably(store, [{ ...entriesWrite(6, newEntries), base: baseAt(3, 2) }]);
+    const recovered = await openStore(await reopen());
+    checkRecovered(recovered, {
+      currentTerm: 2,
+      snapshot: baseAt(3, 2),
+      base: baseAt(3, 2),
+      entries: newEntries,
+    });
+  },
+
+  async 'keeps the entries after a snapshot that matches the log'({ store, reopen }) {
+    await openAndBootstrap(store);
+    await appendDurably(store, entryWrites(1, 6));
+    await writeSnapshot(store, baseAt(4), 'agrees');
+    const reopened = await reopen();
+    checkSnapshotAndLog(await openStore(reopened), 4, 6);
+    await appendDurably(reopened, entryWrites(7, 8, { number: 1 }));
+    checkSnapshotAndLog(await openStore(await reopen()), 4, 8);
+  },
+
+  'is empty after a snapshot that is ahead of it': (subject) =>
+    testLogIsDiscarded(baseAt(9, 1), subject),
+
+  'is empty after a snapshot of another term': (subject) =>
+    testLogIsDiscarded(baseAt(4, 2), subject),
+};
+
+/** A log of six entries of term 1 is discarded for a snapshot that does not match it. */
+async function testLogIsDiscarded(
+  base: LogBase,
+  { store, reopen }: LogStoreUnderTest,
+): Promise<void> {
+  await openAndBootstrap(store);
+  await appendDurably(store, entryWrites(1, 6));
+  await writeSnapshot(store, base, 'another');
+  const reopened = await reopen();
+  const recovered = await openStore(reopened);
+  check(
+    recovered.entries.length === 0 && recovered.base.index === base.index,
+    'the log is discarded',
+  );
+  check(recovered.base.term === base.term, 'the base has the term of the snapshot');
+  check(recovered.currentTerm >= base.term, 'the current term is at least that of the snapshot');
+  const { index, term } = base;
+  await appendDurably(reopened, entryWrites(index + 1, index + 2, { term, number: 1 }));
+  const third = await openStore(await reopen());
+  check(checkSnapshotAndLog(third, index, index + 2).term === term, 'later entries are kept');
+}
+
+const compactionTests: ContractTests<LogStoreUnderTest> = {
+  async 'drops only entries that a snapshot covers'({ store, reopen }) {
+    await openAndBootstrap(store);
+    await appendDurably(store, entryWrites(1, 30));
+    store.compact(30);
+    await writeSnapshot(store, baseAt(12), 'twelve');
+    store.compact(30);
+    await appendDurably(store, entryWrites(31, 32));
+    await closeStore(store);
+    checkSnapshotAndLog(await openStore(await reopen()), 12, 32);
+  },
+
+  async 'drops no entry after the given index'({ store, reopen }) {
+    await openAndBootstrap(store);
+    await appendDurably(store, entryWrites(1, 30));
+    await writeSnapshot(store, baseAt(28), 'many');
+    store.compact(15);
+    await closeStore(store);
+    const base = checkSnapshotAndLog(await openStore(await reopen()), 28, 30);
+    check(base.index <= 15, `entries up to ${base.index} are gone`);
+  },
+
+  async 'keeps term, vote and known stores'({ store, reopen }) {
+    await openAndBootstrap(store);
+    store.remember('s2', 'store-2');
+    await appendDurably(store, [
+      voteWrite(1, 3, 's2'),
+      ...entryWrites(1, 30, { number: 2, term: 3 }),
+    ]);
+    await writeSnapshot(store, baseAt(30, 3), 'all');
+    store.compact(30);
+    await closeStore(store);
+    const recovered = await openStore(await reopen());
+    checkSnapshotAndLog(recovered, 30, 30);
+    const { currentTerm, votedFor, knownStores } = recovered;
+    check(currentTerm === 3 && votedFor === 's2', `term ${currentTerm}, vote ${votedFor}`);
+    check(knownStores.s2 === 'store-2', 'the known store is kept');
+  },
+
+  async 'keeps entries that replaced others'({ store, reopen }) {
+    await openAndBootstrap(store);
+    await appendDurably(store, entryWrites(1, 20));
+    await appendDurably(store, entryWrites(12, 30, { number: 21, term: 2 }));
+    await writeSnapshot(store, baseAt(20, 2), 'twenty');
+    store.compact(20);
+    await closeStore(store);
+    const recovered = await openStore(await reopen());
+    checkSnapshotAndLog(recovered, 20, 30);
+    checkAll(
+      recovered.entries,
+      ({ index, term }) => term === (index < 12 ? 1 : 2),
+      'the new entries are kept',
+    );
+  },
+
+  async 'works repeatedly across restarts'({ store, reopen }) {
+    await openAndBootstrap(store);
+    let current = store;
+    for (let last = 10; last <= 50; last += 10) {
+      await appendDurably(current, entryWrites(last - 9, last, { number: 1 }));
+      await writeSnapshot(current, baseAt(last - 2), `up to ${last - 2}`);
+      current.compact(last - 4);
+      await closeStore(current);
+      current = await reopen();
+      checkSnapshotAndLog(await openStore(current), last - 2, last);
+      check(
+        (await readSnapshot(current, baseAt(last - 2))) === `up to ${last - 2}`,
+        'the snapshot is read',
+      );
+    }
+  },
+};
+
+/** The last entry that a snapshot covers. */
+function baseAt(index: number, term = 1): LogBase {
+  return { index, term, stampMs: 0 };
+}
+
+function beginSnapshot(store: LogStore, base: LogBase): Promise<SnapshotWriter> {
+  return resultOf((done) => store.createSnapshot(base, done));
+}
+
+/** Writes a snapshot with one chunk for each text, and commits it. */
+async function writeSnapshot(store: LogStore, base: LogBase, ...texts: string[]): Promise<void> {
+  const writer = await beginSnapshot(store, base);
+  for (const text of texts) await resultOf((done) => writer.write(encodeUtf8(text), done));
+  await resultOf((done) => writer.commit(done));
+}
+
+function openSnapshot(store: LogStore, base: LogBase): Promise<SnapshotReader> {
+  return resultOf((done) => store.openSnapshot(base, done));
+}
+
+/** Reads a range of a snapshot as text. */
+async function readPart(reader: SnapshotReader, offset: number, length: number): Promise<string> {
+  return decodeUtf8(await resultOf<Uint8Array>((done) => reader.read(offset, length, done)));
+}
+
+/** Reads a whole snapshot as text. */
+async function readSnapshot(store: LogStore, base: LogBase): Promise<string> {
+  const reader = await openSnapshot(store, base);
+  const text = await readPart(reader, 0, reader.length);
+  reader.close();
+  return text;
+}
+
+/** Returns one write for each entry from index `from` to `to`, numbered from `number`. */
+function entryWrites(
+  from: number,
+  to: number,
+  { term = 1, number = from, length = 400 } = {},
+): Write[] {
+  return Array.from({ length: to - from + 1 }, (_, i) =>
+    entriesWrite(number + i, [textEntry(from + i, term, `${from + i}`.padStart(length, '.'))]),
+  );
+}
+
+/** Checks for a snapshot at `covered` and a contiguous log up to `last`. Returns the log's base. */
+function checkSnapshotAndLog(recovered: Recovered, covered: number, last: number): LogBase {
+  const { base, entries: kept } = recovered;
+  check(recovered.snapshot?.index === covered, `snapshot ${recovered.snapshot?.index}`);
+  check(base.index <= covered, `the log starts after ${base.index}, the snapshot is at ${covered}`);
+  const indexes = kept.map(({ index }) => index);
+  const wanted = Array.from({ length: last - base.index }, (_, i) => base.index + 1 + i);
+  check(String(indexes) === String(wanted), `entries ${String(indexes)} after ${base.index}`);
+  return base;
+}
 
 const bootstrapTests: ContractTests<LogStoreUnderTest> = {
   async 'is empty before it is bootstrapped'({ store }) {

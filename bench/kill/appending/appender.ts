@@ -1,8 +1,14 @@
-/**
- * The interface through which workers append, and a base class for clients that fail over to
- * another server after any error and never resend.
- */
+/** The clients through which workers append: ioredis, the native Clerk, and etcd's. */
+
+import { Redis, type RedisOptions, ReplyError } from 'ioredis';
+import { AsyncClient } from '../../../actors/client/asyncClient.js';
+import { RaftError } from '../../../actors/raftError.js';
+import { systemClock } from '../../../actors/time/clock.js';
+import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import { sleep } from '../../../cli/polling.js';
+import { Clerk, KvError } from '../../../services/kv/clerk.js';
+import { bytesCodec } from '../../../services/kv/store/kvStore.js';
+import { EtcdClient } from '../cases/etcdClient.js';
 
 /**
  * The outcome of an append. *Done*: applied exactly once; `length` is the value's new length, if
@@ -23,7 +29,7 @@ export interface Appender {
 }
 
 /** Timeout for connecting, including the protocol handshake. */
-export const connectTimeoutMs = 200;
+const connectTimeoutMs = 200;
 /** Delay before the next server is tried. */
 const retryDelayMs = 10;
 
@@ -49,6 +55,7 @@ export type Connect = (
   responseTimeoutMs: number,
 ) => Promise<AppendConnection | undefined>;
 
+/** Fails over to another server after any error, and never resends. */
 export class FailoverAppender implements Appender {
   readonly #connect: Connect;
   readonly #options: FailoverOptions;
@@ -87,4 +94,122 @@ export class FailoverAppender implements Appender {
     this.#connection?.close();
     this.#connection = undefined;
   }
+}
+
+/** etcd has no append, so each tag overwrites the last. Only acknowledgement times are used. */
+export class EtcdAppender extends FailoverAppender {
+  constructor(options: FailoverOptions) {
+    super(connectEtcd, options);
+  }
+}
+
+async function connectEtcd(
+  port: number,
+  responseTimeoutMs: number,
+): Promise<AppendConnection | undefined> {
+  const client = await EtcdClient.connect(port, connectTimeoutMs).catch(() => undefined);
+  return (
+    client && {
+      append: (key, text) =>
+        client.put(key, text, responseTimeoutMs).then(
+          () => ({ type: 'done' }),
+          ({ message }: Error) => ({ type: 'unknown', reason: message }),
+        ),
+      close: () => client.close(),
+    }
+  );
+}
+
+/** The Clerk retries under the same session and sequence, so an append applies at most once. */
+export class ClerkAppender implements Appender {
+  readonly #port: TcpClientPort;
+  readonly #client: AsyncClient<Uint8Array, Uint8Array, Uint8Array, Uint8Array>;
+  readonly #clerk: Clerk;
+  #isClosed = false;
+
+  /** Connects to the cluster by the addresses (`host:port`) of its servers. */
+  constructor(cluster: string, servers: readonly string[]) {
+    this.#port = tcpClientPort({ cluster, servers });
+    this.#client = new AsyncClient({ port: this.#port, clock: systemClock(), codec: bytesCodec });
+    this.#clerk = new Clerk(this.#client);
+  }
+
+  whenReady(): Promise<boolean> {
+    return Promise.resolve(!this.#isClosed);
+  }
+
+  async append(key: string, text: string): Promise<AppendOutcome> {
+    try {
+      await this.#clerk.append(key, text);
+      return { type: 'done' };
+    } catch (error) {
+      return { type: isNotDone(error) ? 'notDone' : 'unknown', reason: (error as Error).message };
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    void this.#client.stop().then(() => this.#port.close());
+  }
+}
+
+function isNotDone(error: unknown): boolean {
+  return error instanceof KvError || (error instanceof RaftError && error.outcome === 'notDone');
+}
+
+const noRetryOptions: RedisOptions = {
+  host: '127.0.0.1',
+  lazyConnect: true,
+  retryStrategy: null,
+  maxRetriesPerRequest: 0,
+  autoResendUnfulfilledCommands: false,
+  enableOfflineQueue: false,
+  connectTimeout: connectTimeoutMs,
+};
+
+export class RedisAppender extends FailoverAppender {
+  constructor(options: FailoverOptions) {
+    super(connectAppender, options);
+  }
+}
+
+/** Returns a client that never resends, or undefined if the connection fails or times out. */
+export async function connectRedis(
+  port: number,
+  responseTimeoutMs: number,
+): Promise<Redis | undefined> {
+  const client = new Redis({ ...noRetryOptions, port, commandTimeout: responseTimeoutMs });
+  // Every error also fails the pending command.
+  client.on('error', () => {});
+  const isReady = client.connect().then(
+    () => true,
+    () => false,
+  );
+  // The kernel still accepts connections for a suspended process, which then never responds.
+  // ioredis would keep waiting even after `disconnect`.
+  if (await Promise.race([isReady, sleep(connectTimeoutMs).then(() => false)])) return client;
+  client.disconnect();
+  return undefined;
+}
+
+async function connectAppender(
+  port: number,
+  responseTimeoutMs: number,
+): Promise<AppendConnection | undefined> {
+  const client = await connectRedis(port, responseTimeoutMs);
+  if (client === undefined) return undefined;
+  return { append: (key, text) => append(client, key, text), close: () => client.disconnect() };
+}
+
+async function append(client: Redis, key: string, text: string): Promise<AppendOutcome> {
+  try {
+    return { type: 'done', length: await client.append(key, text) };
+  } catch (error) {
+    return { type: outcomeTypeOf(error), reason: (error as Error).message };
+  }
+}
+
+/** An error reply means that the command was not executed. Other errors leave that unknown. */
+export function outcomeTypeOf(error: unknown): 'notDone' | 'unknown' {
+  return error instanceof ReplyError ? 'notDone' : 'unknown';
 }

@@ -1,7 +1,7 @@
 /** Tests the Clerk appender without a cluster. The kill test itself covers the other cases. */
 import { expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
-import { ClerkAppender } from './clerkAppender.js';
+import { ClerkAppender } from './appender.js';
 
 it('reports not done for an append that was never sent', async () => {
   const [port] = await freePorts(1);

@@ -1,7 +1,7 @@
 /** Tests the etcd appender against fake servers that respond, reject, disconnect or stay silent. */
 import { createServer, type Http2Server, type ServerHttp2Session } from 'node:http2';
 import { afterEach, expect, it } from 'vitest';
-import { EtcdAppender } from './etcdAppender.js';
+import { EtcdAppender } from './appender.js';
 
 type Behaviour = 'answers' | 'refuses' | 'hangs up' | 'is silent';
 

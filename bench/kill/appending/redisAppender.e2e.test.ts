@@ -4,7 +4,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { freePorts } from '../../../cli/freePorts.js';
-import { RedisAppender } from './redisAppender.js';
+import { RedisAppender } from './appender.js';
 
 type Behaviour = 'answers' | 'refuses' | 'hangs up' | 'is silent after connecting' | 'is silent';
 

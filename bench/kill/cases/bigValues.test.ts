@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type BigKey, bigValue, verifyBigKeys } from './bigValues.js';
+import { type BigKey, bigValue, verifyBigKeys } from './killCases.js';
 
 /** Writes 2 and 3 were acknowledged; the outcomes of 1 and 4 are unknown. */
 const bigKey: BigKey = { key: 'big:0', sent: 4, acknowledged: 3, unknown: new Set([1, 4]) };

@@ -1,13 +1,153 @@
-/** The kill test's adverse conditions by command-line name, and their simple background loads. */
+/** The kill test's cases: adverse conditions under which leaders are killed, by name. */
 
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { sleep } from '../../../cli/polling.js';
 import { withClient } from '../../cluster/respClient.js';
+import type { EtcdOptions } from '../../harness/etcdCluster.js';
+import { type ProcessCluster, serverIndexOf } from '../../harness/processCluster.js';
 import { spawnLogged } from '../../harness/processes.js';
-import { startBigValues } from './bigValues.js';
-import type { BackgroundContext, BackgroundLoad, KillCase } from './killCase.js';
+
+export interface KillCase {
+  /** One line for the help and the output. */
+  readonly description: string;
+  /** A module that Node preloads in each raftchart server. */
+  readonly preload?: URL;
+  readonly startBackground?: (context: BackgroundContext) => Promise<BackgroundLoad>;
+  /** Returns how to run etcd under the same condition, as far as possible. */
+  readonly etcd: () => EtcdSetup;
+}
+
+export interface EtcdSetup extends EtcdOptions {
+  /** If set, etcd runs without the condition, for this reason. */
+  readonly unsupportedReason?: string;
+  /** Whether that makes the comparison meaningless. */
+  readonly isUnfair?: boolean;
+}
+
+export interface BackgroundContext {
+  readonly cluster: ProcessCluster;
+  readonly client: SystemClient;
+  /** For process logs. */
+  readonly folder: string;
+}
+
+/** Sends requests to one server of raftchart or etcd. */
+export interface SystemClient {
+  /** Writes once through the server at `port`. Rejects on failure or an unknown outcome. */
+  set(port: number, key: string, value: string): Promise<void>;
+  /** Requests each of `keys` from the server at `port`, and never reads the responses. */
+  openSlowReader(port: number, keys: readonly string[]): Promise<{ close(): void }>;
+}
+
+export interface BackgroundLoad {
+  /** The keys that the load wrote, which are read at the end. */
+  readonly keys: readonly string[];
+  readonly stop: () => Promise<void>;
+  /** Returns a line for each wrong value. */
+  verify(values: ReadonlyMap<string, string>): readonly string[];
+}
+
+const valueBytes = 4 * 2 ** 20;
+const writerCount = 2;
+const slowReaderCount = 4;
+/** GETs per slow reader; their responses exceed what a server may buffer for one client. */
+const unreadCount = 8;
+/** How long a slow reader stays connected before a new one replaces it. */
+const slowReaderLifetimeMs = 5_000;
+/** Delay between a writer's values, and after any failure. */
+const pauseMs = 1_000;
+
+/** The write history of one key. Writes are numbered from 1. */
+export interface BigKey {
+  readonly key: string;
+  /** The number of the last write sent, or 0. */
+  sent: number;
+  /** The number of the last acknowledged write, or 0. */
+  acknowledged: number;
+  /** Writes with unknown outcome, which may take effect at any time or never. */
+  readonly unknown: Set<number>;
+}
+
+/** Writes big values through a follower, where other clients request and never read them. */
+async function startBigValues(context: BackgroundContext): Promise<BackgroundLoad> {
+  const bigKeys = Array.from(
+    { length: writerCount },
+    (_, i): BigKey => ({ key: `big:${i}`, sent: 0, acknowledged: 0, unknown: new Set() }),
+  );
+  const keys = bigKeys.map(({ key }) => key);
+  let isStopped = false;
+  const repeatOnFollower = async (action: (port: number) => Promise<void>): Promise<void> => {
+    while (!isStopped) {
+      await followerPort(context)
+        .then(action)
+        .catch(() => {});
+      await sleep(pauseMs);
+    }
+  };
+  const runSlowReader = async (port: number): Promise<void> => {
+    const requestedKeys = Array.from({ length: unreadCount }, (_, i) => keys[i % keys.length]!);
+    const reader = await context.client.openSlowReader(port, requestedKeys);
+    for (let ms = 0; ms < slowReaderLifetimeMs && !isStopped; ms += pauseMs) await sleep(pauseMs);
+    reader.close();
+  };
+  const loops = [
+    ...bigKeys.map((bigKey) => repeatOnFollower((port) => writeNext(context.client, port, bigKey))),
+    ...Array.from({ length: slowReaderCount }, () => repeatOnFollower(runSlowReader)),
+  ];
+  return {
+    keys,
+    async stop() {
+      isStopped = true;
+      await Promise.all(loops);
+    },
+    verify: (values) => verifyBigKeys(bigKeys, values),
+  };
+}
+
+async function followerPort({ cluster }: BackgroundContext): Promise<number> {
+  const [follower] = cluster.others(serverIndexOf((await cluster.leader()).id));
+  return cluster.clientPorts[follower!]!;
+}
+
+async function writeNext(client: SystemClient, port: number, bigKey: BigKey): Promise<void> {
+  const writeNumber = ++bigKey.sent;
+  bigKey.unknown.add(writeNumber);
+  await client.set(port, bigKey.key, bigValue(bigKey.key, writeNumber));
+  bigKey.unknown.delete(writeNumber);
+  bigKey.acknowledged = writeNumber;
+}
+
+/** Returns the value of the write with this number; 0 is the empty initial value. */
+export function bigValue(key: string, writeNumber: number): string {
+  if (writeNumber === 0) return '';
+  return `${key}.${writeNumber};`.padEnd(valueBytes, 'x');
+}
+
+/**
+ * Checks that each key holds its last acknowledged value or one with unknown outcome, and that at
+ * least one write was acknowledged.
+ */
+export function verifyBigKeys(
+  bigKeys: readonly BigKey[],
+  values: ReadonlyMap<string, string>,
+): readonly string[] {
+  if (bigKeys.every(({ acknowledged }) => acknowledged === 0)) {
+    return ['no big value was acknowledged'];
+  }
+  return bigKeys.flatMap(({ key, acknowledged, unknown }) => {
+    const allowed = [acknowledged, ...unknown];
+    const value = values.get(key) ?? '';
+    if (allowed.some((writeNumber) => value === bigValue(key, writeNumber))) return [];
+    return [
+      `acknowledged big values are present: violated: ${key} has ${value.length} ` +
+        `characters starting with ${JSON.stringify(value.slice(0, 20))}; expected write ` +
+        `${allowed.join(' or ')}`,
+    ];
+  });
+}
 
 const expiringKeyCount = 100;
 /** Longer than the run, but shorter than some clock jumps. */
@@ -32,7 +172,7 @@ async function writeExpiringKeys({ cluster }: BackgroundContext): Promise<Backgr
 }
 
 const syncDelayMs = 150;
-const jumpIntervalMs = 500;
+const intervalMs = 500;
 /** etcd's default request limit is smaller than a big value. */
 const etcdRequestBytesMax = 16 * 2 ** 20;
 
@@ -51,8 +191,8 @@ export const killCases = {
         : { unsupportedReason: 'strace is not installed, or may not trace', isUnfair: true },
   },
   'clock-jumps': {
-    description: `the wall clock of each server jumps every ${jumpIntervalMs} ms, by up to two hours`,
-    preload: new URL(`jumpingClock.js?ms=${jumpIntervalMs}`, import.meta.url),
+    description: `the wall clock of each server jumps every ${intervalMs} ms, by up to two hours`,
+    preload: new URL(`jumpingClock.js?ms=${intervalMs}`, import.meta.url),
     startBackground: writeExpiringKeys,
     // Clock jumps should cost nothing, so the comparison is still fair.
     etcd: () => ({ unsupportedReason: 'changing its clock requires root' }),

@@ -6,9 +6,7 @@ import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { waitFor } from '../../../cli/polling.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { spawnRaftchart } from '../../harness/processes.js';
-
-/** Number of members before the first step and after each cycle. */
-export const initialMemberCount = 3;
+import { initialMemberCount } from './memberRounds.js';
 
 /** Timeout for a new server to listen, and for a removed one to exit. */
 const processTimeoutMs = 60_000;

@@ -4,20 +4,26 @@ import { mkdirSync } from 'node:fs';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { serverIndexOf, withCluster } from '../../harness/processCluster.js';
 import type { Print } from '../../table.js';
-import { addAppenders } from '../appending/addAppenders.js';
-import { tagKeys, Workers } from '../appending/workers.js';
+import { addAppenders, tagKeys, Workers } from '../appending/workers.js';
 import { gapMs, longestGap } from '../gaps.js';
 import { AppendHistory } from '../history.js';
 import type { KillOptions } from '../killOptions.js';
 import { PeriodicKiller } from '../periodicKiller.js';
 import { takeReadings } from '../readings.js';
 import { retryCommand } from '../retryCommand.js';
-import { StallMonitor } from '../stallMonitor.js';
 import { outcomeLines } from '../summary.js';
+import { StallMonitor } from '../trial.js';
 import { verifyReadings } from '../verify.js';
 import { ChangingCluster } from './changingCluster.js';
-import { type MemberRound, memberLine, membersSummary, verifyMemberGaps } from './memberRounds.js';
-import { memberArgs, memberStep, stepsPerCycle } from './memberSteps.js';
+import {
+  type MemberRound,
+  memberArgs,
+  memberLine,
+  memberStep,
+  membersSummary,
+  stepsPerCycle,
+  verifyMemberGaps,
+} from './memberRounds.js';
 
 /** Before the first change, the processes warm up, and then the baseline gap is measured. */
 const warmUpMs = 2_000;

@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { sleep } from '../../../cli/polling.js';
 import { keySlot, slotCount } from '../../../services/kv/store/keySlot.js';
 import { draw } from '../../../sim/random.js';
-import { connectRedis, outcomeTypeOf } from '../appending/redisAppender.js';
+import { connectRedis, outcomeTypeOf } from '../appending/appender.js';
 import { randomStreams } from '../randomStreams.js';
 import { violationLine } from '../verify.js';
 

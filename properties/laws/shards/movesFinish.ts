@@ -1,7 +1,7 @@
 /** Liveness of shard moves: once the faults are over, every move completes or is aborted. */
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
-import { NewestStates } from './newestStates.js';
 import type { ShardView } from './shardView.js';
+import { NewestStates } from './shardView.js';
 
 export function movesFinish(view: ShardView): GroupsLaw {
   return {

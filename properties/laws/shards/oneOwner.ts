@@ -1,7 +1,7 @@
 /** Safety of shard moves: in the groups' newest states, no shard is served twice or lost. */
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
-import { NewestStates } from './newestStates.js';
 import type { ShardView } from './shardView.js';
+import { NewestStates } from './shardView.js';
 
 export function oneOwner(view: ShardView): GroupsLaw {
   return {

@@ -1,8 +1,8 @@
 /** Convergence: undisturbed groups end up with exactly the shards that the newest plan assigns. */
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';
 import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
-import { NewestStates } from './newestStates.js';
 import type { ShardView } from './shardView.js';
+import { NewestStates } from './shardView.js';
 
 export function planComesTrue(view: ShardView): GroupsLaw {
   return {

@@ -1,12 +1,67 @@
-/** A client of the cluster that holds the plan. It makes one call at a time, each as a task. */
-import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
-import type { ShardConfiguration } from '../../../services/shards/shardConfiguration.js';
-import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
-import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
-import type { Task } from '../../../sim/scenarios/lab/task.js';
-import { groupAddresses, groupName } from './groupNames.js';
-import type { PlannerAdapter } from './plannerAdapter.js';
+/** A client of the cluster that holds the plan: a standalone controller, or the first group. */
 
+import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
+import { bytesCodec } from '../../../services/kv/store/kvStore.js';
+import { slotCodec } from '../../../services/kv/store/slots.js';
+import type { InstanceView } from '../../../services/replicated/state/instanceCommand.js';
+import type { ShardsEvent } from '../../../services/shards/nextConfiguration.js';
+import {
+  type ShardConfiguration,
+  type ShardGroups,
+  unplanned,
+} from '../../../services/shards/shardConfiguration.js';
+import type { ShardsContext } from '../../../services/shards/shards.js';
+import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
+import { assertThat, ScenarioFailed } from '../../../sim/scenarios/lab/scenarioFailed.js';
+import type { Task } from '../../../sim/scenarios/lab/task.js';
+
+export const groupName = (group: number) => `g${group}`;
+
+/** The plan entries for these groups, each with three servers. */
+export function groupAddresses(...groups: readonly number[]): ShardGroups {
+  const servers = (name: string) => ['x', 'y', 'z'].map((server) => `${name}${server}:7000`);
+  return Object.fromEntries(groups.map(groupName).map((name) => [name, servers(name)]));
+}
+
+export interface PlannerAdapter {
+  /** The codec of the cluster that holds the plan. */
+  readonly codec: Codec;
+  /** Encodes a plan event as a command. */
+  readonly commandOf: (event: ShardsEvent) => unknown;
+  readonly query: unknown;
+  /** Extracts the configurations from a result, oldest first. Throws for a rejection. */
+  readonly configurationsIn: (result: unknown) => readonly ShardConfiguration[];
+}
+
+const address = { machine: 'shards', key: 'plan' } as const;
+
+/** A standalone controller that replicates the `shards` statechart, as in the labs. */
+export const standaloneController: PlannerAdapter = {
+  codec: jsonCodec,
+  commandOf: (event) => ({ ...address, event }),
+  query: address,
+  configurationsIn(result) {
+    const view = result as InstanceView | undefined;
+    if (view === undefined) return [unplanned];
+    const { earlier, latest } = view.snapshot.context as unknown as ShardsContext;
+    return [...earlier, latest];
+  },
+};
+
+/** The first group's log holds the plan, which is the default without a controller. */
+export const firstGroupPlanner: PlannerAdapter = {
+  codec: bytesCodec,
+  commandOf: (event) => slotCodec.order({ order: 'plan', event }),
+  query: slotCodec.statusQuery,
+  configurationsIn(result) {
+    const response = slotCodec.readAnswer(result);
+    if (response !== undefined && 'owned' in response) return [response.plan];
+    if (response?.verdict === 'planned') return [response.configuration];
+    throw new ScenarioFailed(response?.verdict === 'notPlanned' ? response.reason : 'no plan came');
+  },
+};
+
+/** Makes one call at a time, each as a task. */
 export class LabController {
   readonly #client: LabClient;
   readonly #planning: PlannerAdapter;

@@ -7,8 +7,8 @@ import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import type { LabTime } from '../../../sim/scenarios/lab/labTime.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
-import { groupName } from './groupNames.js';
 import type { LabController } from './labController.js';
+import { groupName } from './labController.js';
 
 /** A group that does not respond within this time, in ms, counts as not converged. */
 const statusTimeoutMs = 500;

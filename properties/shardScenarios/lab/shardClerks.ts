@@ -2,6 +2,7 @@
  * Clerks, the labs' term for store clients. They route each key to its group, follow redirects, and
  * record a history that is checked at the end.
  */
+import { keySlot, slotCount } from '../../../services/kv/store/keySlot.js';
 import { encodeCommand, operation } from '../../../services/kv/store/kvCommand.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
 import { ownerOf } from '../../../services/shardable/shardRanges.js';
@@ -13,11 +14,26 @@ import { CallHistory } from '../../../sim/scenarios/lab/callHistory.js';
 import type { LabClient } from '../../../sim/scenarios/lab/labClient.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../../sim/scenarios/lab/task.js';
-import { slotOf } from './evenKeys.js';
-import { groupName } from './groupNames.js';
+import { groupName } from './labController.js';
 import type { ShardLab } from './shardLab.js';
 
 const utf8 = new TextEncoder();
+
+export function slotOf(key: string): number {
+  return keySlot(utf8.encode(key));
+}
+
+/** Returns one key from each of `count` equal slot ranges. */
+export function evenKeys(count: number): readonly string[] {
+  const keys = new Map<number, string>();
+  for (let candidate = 0; keys.size < count; candidate++) {
+    const key = `key ${candidate}`;
+    const shard = Math.floor((slotOf(key) * count) / slotCount);
+    if (!keys.has(shard)) keys.set(shard, key);
+  }
+  return Array.from({ length: count }, (_, shard) => keys.get(shard)!);
+}
+
 const opcodes = { get: operation.get, put: operation.set, append: operation.append } as const;
 
 function commandOf(input: KvInput): Uint8Array {

@@ -22,10 +22,14 @@ import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
 import type { Simulation } from '../../../sim/simulation.js';
 import { VirtualClock } from '../../../sim/time/virtualClock.js';
-import { groupName } from './groupNames.js';
-import { LabController } from './labController.js';
+import {
+  firstGroupPlanner,
+  groupName,
+  LabController,
+  type PlannerAdapter,
+  standaloneController,
+} from './labController.js';
 import { LabPlan } from './labPlan.js';
-import { firstGroupPlanner, type PlannerAdapter, standaloneController } from './plannerAdapter.js';
 
 /** The poll interval for new configurations, in ms. */
 const pollMs = 50;

@@ -1,9 +1,100 @@
-/** A workload of clerks that access shared keys until they are stopped. */
+/** The scenarios' workloads: keys with expected values, and clerks that access shared keys. */
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
-import type { Task } from '../../../sim/scenarios/lab/task.js';
+import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
+import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
 import { token } from '../../../sim/scenarios/lab/tokens.js';
-import type { ShardClerks } from './shardClerks.js';
+import { ShardClerks } from './shardClerks.js';
 import type { ShardLab } from './shardLab.js';
+
+interface AppendOptions {
+  /** The number of characters per append. */
+  readonly length: number;
+  /** The pause between appends, in ms. */
+  readonly everyMs: number;
+  readonly over: { readonly isOver: boolean };
+}
+
+export class ExpectedValues {
+  readonly keys: readonly string[];
+  readonly #clerk: Clerk;
+  readonly #lab: ShardLab;
+  readonly #clerks: ShardClerks;
+  readonly #values = new Map<string, string>();
+
+  constructor(lab: ShardLab, clerks: ShardClerks, keys: readonly string[]) {
+    this.#lab = lab;
+    this.#clerks = clerks;
+    this.keys = keys;
+    this.#clerk = clerks.clerk();
+  }
+
+  /** Writes a random text of `length` characters to the given keys, or to all, with a new clerk. */
+  write(length: number, ...keys: readonly string[]): void {
+    const clerk = this.#clerks.clerk();
+    for (const key of keys.length === 0 ? this.keys : keys) {
+      const text = this.#randomText(length);
+      this.#values.set(key, text);
+      this.#lab.finish(clerk.put(key, text));
+    }
+  }
+
+  /** Verifies each key and appends to it, using a long-lived clerk whose routes may be stale. */
+  append(length: number): void {
+    const reader = this.#clerks.clerk();
+    for (const key of this.keys) {
+      this.#lab.finish(this.checking(key, reader));
+      const text = this.#randomText(length);
+      this.#values.set(key, this.#values.get(key)! + text);
+      this.#lab.finish(this.#clerk.append(key, text));
+    }
+  }
+
+  /**
+   * Asserts that the given keys, or all, have their expected values. Uses a new clerk, which routes
+   * by the current plan and so exposes writes that went to a stale owner.
+   */
+  check(...keys: readonly string[]): void {
+    const clerk = this.#clerks.clerk();
+    for (const key of keys.length === 0 ? this.keys : keys) {
+      this.#lab.finish(this.checking(key, clerk));
+    }
+  }
+
+  *checking(key: string, clerk: Clerk): Task {
+    const value = yield* clerk.get(key);
+    const expected = this.#values.get(key);
+    assertThat(value === expected, () => `${key} is ${value}, not ${expected}`);
+  }
+
+  /** Starts one clerk per key, which appends until `over.isOver` is set. */
+  startAppending(options: AppendOptions): readonly TaskHandle[] {
+    return this.keys.map((key) => this.#lab.spawn(this.#appending(key, options)));
+  }
+
+  *#appending(key: string, { length, everyMs, over }: AppendOptions): Task {
+    const clerk = this.#clerks.clerk();
+    while (!over.isOver) {
+      const text = this.#randomText(length);
+      this.#values.set(key, this.#values.get(key)! + text);
+      yield* clerk.append(key, text);
+      yield everyMs;
+    }
+  }
+
+  #randomText(length: number): string {
+    let text = '';
+    while (text.length < length) text += this.#lab.draw(2 ** 32).toString(36);
+    return text.slice(0, length);
+  }
+}
+
+/** Writes a random text of `length` characters to each key. */
+export function writeKeys(lab: ShardLab, keys: readonly string[], length: number) {
+  const clerks = new ShardClerks(lab);
+  const texts = new ExpectedValues(lab, clerks, keys);
+  texts.write(length);
+  return { texts, clerks };
+}
 
 /** Pending requests must complete within this time after the workload stops, in ms. */
 export const settledWithinMs = 20_000;
