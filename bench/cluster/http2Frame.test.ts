@@ -7,7 +7,7 @@ import {
   frameType,
   repeatedHeaderBlock,
   windowUpdate,
-} from './http2Frame.js';
+} from './grpcLoad.js';
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 

@@ -8,8 +8,7 @@ import { median } from '../percentile.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import type { LoadGenerator } from './closedLoop.js';
 import { grpcGenerator } from './grpcLoad.js';
-import { RespClient } from './respClient.js';
-import { respGenerator } from './respLoad.js';
+import { RespClient, respGenerator } from './respLoad.js';
 import type { OperationKind } from './workload.js';
 
 /** A system under test: a cluster of three durable servers, and its clients. */

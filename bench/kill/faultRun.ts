@@ -10,7 +10,7 @@ import { addAppenders, tagKeys, type Workers } from './appending/workers.js';
 import type { KillOptions } from './killOptions.js';
 import { killRows, plotKills, serializeRows } from './plotKills.js';
 import { takeReadings } from './readings.js';
-import { type RoundGaps, verifyGaps } from './roundGaps.js';
+import { type RoundGaps, verifyGaps } from './rounds.js';
 import { summaryLines } from './summary.js';
 import { runTrial } from './trial.js';
 import { verifyOutages, verifyReadings } from './verify.js';

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { themes } from '../plotTheme.js';
 import { killRows, parseRows, plotKills, serializeRows } from './plotKills.js';
-import { gapsOfRounds } from './roundGaps.js';
 import type { ProcessFault, Round } from './rounds.js';
+import { gapsOfRounds } from './rounds.js';
 
 const roundMs = 2_000;
 

@@ -7,7 +7,7 @@
 import { median, percentile } from '../percentile.js';
 import type { PlotTheme } from '../plotTheme.js';
 import { countsPerBin, type Gap, gapMs } from './gaps.js';
-import type { RoundGaps } from './roundGaps.js';
+import type { RoundGaps } from './rounds.js';
 
 /** The time window that a row shows around its kill. */
 const [binMs, beforeMs, afterMs] = [10, 250, 1_500];

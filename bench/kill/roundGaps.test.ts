@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { gapsOfRounds, longestMsMax, medianGapMs, verifyGaps } from './roundGaps.js';
 import type { ProcessFault, Round } from './rounds.js';
+import { gapsOfRounds, longestMsMax, medianGapMs, verifyGaps } from './rounds.js';
 
 function round(fault: ProcessFault, beganMs: number, endedMs: number): Round {
   const plan = { fault, number: 1, quietMs: 0, follower: 0 };

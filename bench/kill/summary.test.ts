@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { AppendHistory } from './history.js';
-import type { RoundGaps } from './roundGaps.js';
-import type { ProcessFault } from './rounds.js';
+import type { ProcessFault, RoundGaps } from './rounds.js';
 import { roundLine, summaryLines } from './summary.js';
 
 function gaps(

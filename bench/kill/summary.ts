@@ -2,14 +2,8 @@
 import { tableLines } from '../table.js';
 import { type Gap, gapMs } from './gaps.js';
 import type { AppendHistory } from './history.js';
-import {
-  longestMsMax,
-  medianGapMs,
-  medianMsMax,
-  type RoundGaps,
-  reportedMsMin,
-} from './roundGaps.js';
 import type { Round } from './rounds.js';
+import { longestMsMax, medianGapMs, medianMsMax, type RoundGaps, reportedMsMin } from './rounds.js';
 
 /** Maps the prefix of a worker's name to the client that it uses. */
 export const clientNames = { r: 'ioredis', c: 'Clerk' } as const;

@@ -6,13 +6,14 @@ import type { Print } from '../table.js';
 import { Workers } from './appending/workers.js';
 import { countsPerBin } from './gaps.js';
 import { AppendHistory } from './history.js';
-import { gapsOfRounds, type RoundGaps } from './roundGaps.js';
 import {
+  gapsOfRounds,
   type Outage,
   type PlannedRound,
   type ProcessFault,
   plannedRounds,
   type Round,
+  type RoundGaps,
   type RoundPlanOptions,
 } from './rounds.js';
 import { roundLine } from './summary.js';

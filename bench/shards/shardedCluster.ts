@@ -7,7 +7,7 @@ import { keySlot } from '../../services/kv/store/keySlot.js';
 import type { Shards } from '../../services/shardable/shardRanges.js';
 import type { ShardsEvent } from '../../services/shards/nextConfiguration.js';
 import type { ShardConfiguration } from '../../services/shards/shardConfiguration.js';
-import { withClient } from '../cluster/respClient.js';
+import { withClient } from '../cluster/respLoad.js';
 import { keyName } from '../cluster/workload.js';
 import { serverIndexOf } from '../harness/processCluster.js';
 import type { RaftchartCluster } from '../harness/raftchartCluster.js';

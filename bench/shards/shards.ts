@@ -5,8 +5,7 @@ import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js
 import { keySlot, slotCount } from '../../services/kv/store/keySlot.js';
 import { subtractRange } from '../../services/shardable/shardRanges.js';
 import { type Load, type LoadResult, runAndClose } from '../cluster/closedLoop.js';
-import { RespClient } from '../cluster/respClient.js';
-import { respGenerator } from '../cluster/respLoad.js';
+import { RespClient, respGenerator } from '../cluster/respLoad.js';
 import { benchKeys, valueBytes } from '../cluster/workload.js';
 import { withCluster } from '../harness/processCluster.js';
 import { makeBenchFolder } from '../harness/processes.js';

@@ -11,7 +11,7 @@ import { waitFor } from '../../cli/polling.js';
 import type { Settings } from '../../machines/settings.js';
 import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
 import type { KvServerOptions } from '../../services/kv/server/kvServerOptions.js';
-import { withClient } from '../cluster/respClient.js';
+import { withClient } from '../cluster/respLoad.js';
 import { spawnNode } from '../harness/processes.js';
 import { firstTimeWhen, parseReports, type ServerReport } from './serverReports.js';
 

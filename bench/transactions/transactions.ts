@@ -8,11 +8,11 @@ import { keySlot } from '../../services/kv/store/keySlot.js';
 import { type Load, runAndClose } from '../cluster/closedLoop.js';
 import { type GrpcOperation, grpcGenerator, openGrpcLoad } from '../cluster/grpcLoad.js';
 import { concatenate, putAllRequest, rangeToRequest } from '../cluster/grpcMessage.js';
-import { RespClient } from '../cluster/respClient.js';
 import {
   encodeRespCommand,
   okReplyBytes,
   openRespLoad,
+  RespClient,
   type RespOperation,
   respGenerator,
   respOperations,

@@ -6,7 +6,7 @@ import { jsonShardCodec } from '../../services/shards/shardCodec.js';
 import type { Fault } from '../../sim/faults/fault.js';
 import { benignGroups, type GroupsSchedule } from '../../sim/groups/groupsSchedule.js';
 import { SimulatedGroups } from '../../sim/groups/simulatedGroups.js';
-import { movesFinish } from '../laws/shards/movesFinish.js';
+import { movesFinish } from '../laws/shards/moveLaws.js';
 import { campaign } from '../search/campaign.js';
 import { sampleOf, triesAll } from '../support/sampling.js';
 import {

@@ -18,10 +18,8 @@ import { linearizability } from '../laws/clients/linearizability.js';
 import { snapshotsAgree } from '../laws/clients/snapshotsAgree.js';
 import { equalState } from '../laws/raft/equalState.js';
 import { stateMachineSafety } from '../laws/raft/stateMachineSafety.js';
-import { movesFinish } from '../laws/shards/movesFinish.js';
-import { oneOwner } from '../laws/shards/oneOwner.js';
-import { planComesTrue } from '../laws/shards/planComesTrue.js';
-import type { ShardView } from '../laws/shards/shardView.js';
+import type { ShardView } from '../laws/shards/moveLaws.js';
+import { movesFinish, oneOwner, planComesTrue } from '../laws/shards/moveLaws.js';
 import { type Add, expiringSums, sumShardCount } from './expiringSums.js';
 
 /** A schedule with its seed. */

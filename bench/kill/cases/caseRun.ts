@@ -2,8 +2,7 @@
 
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
-import { withClient } from '../../cluster/respClient.js';
-import { encodeRespCommand } from '../../cluster/respLoad.js';
+import { encodeRespCommand, withClient } from '../../cluster/respLoad.js';
 import { EtcdCluster, etcdVersion } from '../../harness/etcdCluster.js';
 import { withCluster } from '../../harness/processCluster.js';
 import { RaftchartCluster } from '../../harness/raftchartCluster.js';

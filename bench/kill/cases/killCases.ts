@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { sleep } from '../../../cli/polling.js';
-import { withClient } from '../../cluster/respClient.js';
+import { withClient } from '../../cluster/respLoad.js';
 import type { EtcdOptions } from '../../harness/etcdCluster.js';
 import { type ProcessCluster, serverIndexOf } from '../../harness/processCluster.js';
 import { spawnLogged } from '../../harness/processes.js';

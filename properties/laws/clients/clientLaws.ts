@@ -2,9 +2,8 @@
 import type { Law } from '../../../sim/law.js';
 import { definiteOutcomes } from './definiteOutcomes.js';
 import { exactlyOnce } from './exactlyOnce.js';
-import { honestAcknowledgements } from './honestAcknowledgements.js';
 import { nothingAcknowledgedIsLost } from './nothingAcknowledgedIsLost.js';
-import { oncePerRequest } from './oncePerRequest.js';
+import { honestAcknowledgements, oncePerRequest } from './requestLaws.js';
 import { sessionsFollowTheLog } from './sessionsFollowTheLog.js';
 import { snapshotsAgree } from './snapshotsAgree.js';
 

@@ -8,12 +8,14 @@ import type { AppendEntriesResponse, Message } from '../../../machines/messages.
 import { initialProgress } from '../../../machines/progress.js';
 import { entry, logBase } from '../../support/script.js';
 import { ScriptedDiskRun } from '../../support/scriptedDiskRun.js';
-import { chunksInOrder } from './chunksInOrder.js';
-import { committedEntriesMatch } from './committedEntriesMatch.js';
-import { electionTimeouts } from './electionTimeouts.js';
-import { faithfulMessages } from './faithfulMessages.js';
-import { fitLeaders } from './fitLeaders.js';
-import { obeysTimeoutNow } from './obeysTimeoutNow.js';
+import {
+  chunksInOrder,
+  committedEntriesMatch,
+  electionTimeouts,
+  faithfulMessages,
+  fitLeaders,
+  obeysTimeoutNow,
+} from './messageLaws.js';
 
 const append = {
   type: 'AppendEntriesRequest',

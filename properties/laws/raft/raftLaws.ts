@@ -1,21 +1,23 @@
 /** The protocol invariants: the five of Figure 3, and others that every server must satisfy. */
 import type { Law } from '../../../sim/law.js';
 import { unreachableLines } from '../../search/unreachable.js';
-import { chunksInOrder } from './chunksInOrder.js';
-import { committedEntriesMatch } from './committedEntriesMatch.js';
 import { configurationFollowsTheLog } from './configurationFollowsTheLog.js';
 import { electionSafety } from './electionSafety.js';
-import { electionTimeouts } from './electionTimeouts.js';
 import { equalState } from './equalState.js';
-import { faithfulMessages } from './faithfulMessages.js';
-import { fitLeaders } from './fitLeaders.js';
 import { leaderAppendOnly } from './leaderAppendOnly.js';
 import { leaderCompleteness } from './leaderCompleteness.js';
 import { logMatching } from './logMatching.js';
 import { logTime } from './logTime.js';
+import {
+  chunksInOrder,
+  committedEntriesMatch,
+  electionTimeouts,
+  faithfulMessages,
+  fitLeaders,
+  obeysTimeoutNow,
+} from './messageLaws.js';
 import { monotonicIndexes } from './monotonicIndexes.js';
 import { monotonicTerm } from './monotonicTerm.js';
-import { obeysTimeoutNow } from './obeysTimeoutNow.js';
 import { readsAreConfirmed } from './readsAreConfirmed.js';
 import { readsAreFresh } from './readsAreFresh.js';
 import { stateMachineSafety } from './stateMachineSafety.js';

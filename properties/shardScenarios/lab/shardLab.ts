@@ -26,10 +26,10 @@ import {
   firstGroupPlanner,
   groupName,
   LabController,
+  LabPlan,
   type PlannerAdapter,
   standaloneController,
 } from './labController.js';
-import { LabPlan } from './labPlan.js';
 
 /** The poll interval for new configurations, in ms. */
 const pollMs = 50;

@@ -1,0 +1,269 @@
+/** The invariants on how messages arrive, and how a server reacts to messages and timers. */
+import type { ServerStep } from '../../../actors/serverActor.js';
+import type { ServerContext, ServerEvent } from '../../../machines/context.js';
+import type { StoreChunk } from '../../../machines/effects.js';
+import type { Entry, ServerId } from '../../../machines/entry.js';
+import type { Message } from '../../../machines/messages.js';
+import { isQuorum } from '../../../machines/quorum.js';
+import { roleOf } from '../../../machines/server.js';
+import type { Law, Watch } from '../../../sim/law.js';
+
+/**
+ * Every message that a server receives was sent to it with the same content. Messages may be
+ * delayed, duplicated or lost, but not altered (§5.1). All of Figure 2 assumes this.
+ */
+export const faithfulMessages: Law = {
+  name: 'Faithful Messages',
+  sentence: 'A message arrives with the content that it was sent with.',
+  watch: () => new FaithfulMessagesWatch(),
+};
+
+class FaithfulMessagesWatch implements Watch {
+  readonly sometimes = { 'a message arrived as it was sent': 0 };
+  /** All messages sent so far, as text. */
+  readonly #sent = new Set<string>();
+
+  step(server: ServerId, { event, effects }: ServerStep): string | undefined {
+    for (const effect of effects) {
+      if (effect.type !== 'send' && effect.type !== 'sendChunk') continue;
+      this.#sent.add(messageText(effect.message, effect.to));
+    }
+    if (event === undefined || !isMessage(event)) return undefined;
+    const text = messageText(event, server);
+    if (!this.#sent.has(text)) {
+      return `${event.from} has not sent ${server} this ${event.type}: ${text}`;
+    }
+    this.sometimes['a message arrived as it was sent']++;
+    return undefined;
+  }
+}
+
+function isMessage(event: ServerEvent): event is Message {
+  return 'from' in event;
+}
+
+/** Formats a message without its payload bytes, which Log Matching and Snapshots Agree check. */
+function messageText(message: Message, to: ServerId): string {
+  const { from, type, term } = message;
+  return `${from} ${to} ${type} ${term} ${fieldsText(message)}`;
+}
+
+function fieldsText(m: Message): string {
+  switch (m.type) {
+    case 'PreVoteRequest':
+      return `${m.lastLogIndex} ${m.lastLogTerm}`;
+    case 'PreVoteResponse':
+      return `${m.forTerm} ${m.voteGranted}`;
+    case 'RequestVoteRequest':
+      return `${m.lastLogIndex} ${m.lastLogTerm} ${m.isTransfer}`;
+    case 'RequestVoteResponse':
+      return `${m.voteGranted}`;
+    case 'AppendEntriesRequest':
+      return (
+        `${m.prevLogIndex} ${m.prevLogTerm} ${m.leaderCommit} ${m.round} ${m.sentMs}` +
+        m.entries.map(entryText).join('')
+      );
+    case 'AppendEntriesResponse':
+      return (
+        `${m.success} ${m.matchIndex} ${m.conflictTerm} ${m.conflictIndex} ${m.round} ` +
+        `${m.sentMs} ${m.configurationIndex}`
+      );
+    case 'InstallSnapshotRequest':
+      return `${m.base.index} ${m.base.term} ${m.offset} ${m.sentMs}`;
+    case 'InstallSnapshotResponse':
+      return `${m.baseIndex} ${m.offset} ${m.isInstalled} ${m.sentMs}`;
+    default:
+      return '';
+  }
+}
+
+function entryText({ index, term, kind, stampMs, sessionId, sequence, bytes }: Entry): string {
+  return `, ${index} ${term} ${kind} ${stampMs} ${sessionId} ${sequence} ${bytes.length}`;
+}
+
+/**
+ * A follower resets its election timer on every AppendEntries from its leader, even one that it
+ * rejects; otherwise it would depose a healthy leader. Timeouts are randomized, so that split votes
+ * are rare (§5.2).
+ */
+export const electionTimeouts: Law = {
+  name: 'Election Timeouts',
+  sentence: 'A message from the leader resets the election timer, to a randomized timeout.',
+  watch: () => new ElectionTimeoutsWatch(),
+};
+
+class ElectionTimeoutsWatch implements Watch {
+  readonly sometimes = { 'a follower waited anew for its leader': 0 };
+
+  step(server: ServerId, { event, after, effects }: ServerStep): string | undefined {
+    const { settings, currentTerm, configuration } = after.context;
+    const voterSets = configuration.voters;
+    const isRandomized =
+      settings.electionTimeoutMinMs < settings.electionTimeoutMaxMs &&
+      settings.retryMinMs < settings.retryMaxMs;
+    let isTimerReset = false;
+    for (const effect of effects) {
+      if (effect.type !== 'setTimer' || effect.timer !== 'election') continue;
+      isTimerReset = true;
+      const { minMs, maxMs } = effect;
+      // A server that is a quorum by itself campaigns immediately.
+      const isAlone = maxMs === 0 && isQuorum(voterSets, (id) => id === server);
+      if (isRandomized && minMs >= maxMs && !isAlone)
+        return `${server} uses a fixed election timeout of ${minMs} ms`;
+    }
+    if (event?.type !== 'AppendEntriesRequest' || event.term !== currentTerm) return undefined;
+    if (roleOf(after) !== 'follower') return undefined;
+    if (!isTimerReset) return `${server} did not reset its timer for leader ${event.from}`;
+    this.sometimes['a follower waited anew for its leader']++;
+    return undefined;
+  }
+}
+
+/**
+ * A follower that receives TimeoutNow campaigns immediately, without a pre-vote (thesis §3.10). It
+ * ignores a TimeoutNow from an older term.
+ */
+export const obeysTimeoutNow: Law = {
+  name: 'Leader’s Word',
+  sentence: 'A follower campaigns immediately on TimeoutNow, unless the message is stale.',
+  watch: () => new TimeoutNowWatch(),
+};
+
+class TimeoutNowWatch implements Watch {
+  readonly sometimes = { 'a follower stood for election at its leader’s word': 0 };
+
+  step(server: ServerId, { event, before, after }: ServerStep): string | undefined {
+    if (event?.type !== 'TimeoutNowRequest' || roleOf(before!) !== 'follower') return undefined;
+    const { currentTerm } = before!.context;
+    const isCandidate = after.context.currentTerm > Math.max(currentTerm, event.term);
+    if (event.term < currentTerm) {
+      return isCandidate ? `${server} of term ${currentTerm} obeys term ${event.term}` : undefined;
+    }
+    if (!canCampaign(before!.context)) return undefined;
+    if (!isCandidate) return `${server} got TimeoutNow, but did not campaign immediately`;
+    this.sometimes['a follower stood for election at its leader’s word']++;
+    return undefined;
+  }
+}
+
+function canCampaign({ id, configuration, disk }: ServerContext): boolean {
+  return disk === 'ok' && configuration.voters.some((voters) => voters.includes(id));
+}
+
+/**
+ * A leader has every committed entry, so the consistency check must pass at a committed index
+ * (Figure 2, AppendEntries rule 2; §5.4). A follower that mistook a compacted entry for a conflict
+ * would make its leader resend from the start.
+ */
+export const committedEntriesMatch: Law = {
+  name: 'Committed Entries Match',
+  sentence: 'No server rejects entries that follow an entry which it knows to be committed.',
+  watch: () => new CommittedEntriesMatchWatch(),
+};
+
+class CommittedEntriesMatchWatch implements Watch {
+  readonly sometimes = { 'entries came that follow from a committed one': 0 };
+
+  step(server: ServerId, { event, before, after, effects }: ServerStep): string | undefined {
+    if (event?.type !== 'AppendEntriesRequest') return undefined;
+    const { commitIndex } = before!.context;
+    const { prevLogIndex, term } = event;
+    if (term !== after.context.currentTerm || prevLogIndex > commitIndex) return undefined;
+    this.sometimes['entries came that follow from a committed one']++;
+    const isRejected = effects.some(
+      (effect) =>
+        effect.type === 'send' &&
+        effect.message.type === 'AppendEntriesResponse' &&
+        !effect.message.success,
+    );
+    if (!isRejected) return undefined;
+    return `${server} rejects entries after ${prevLogIndex}, but has committed ${commitIndex}`;
+  }
+}
+
+/**
+ * A follower stores the chunks of a snapshot contiguously from offset 0 (§7, Figure 13, steps 2 to
+ * 4). Of two snapshots from one leader it keeps the newer, in whatever order they arrive.
+ */
+export const chunksInOrder: Law = {
+  name: 'Pieces In Order',
+  sentence: 'Snapshot chunks are stored in order, and an older snapshot never replaces a newer.',
+  watch: () => new ChunksInOrderWatch(),
+};
+
+class ChunksInOrderWatch implements Watch {
+  readonly sometimes = { 'a piece of a snapshot followed another': 0 };
+  /** The index of the snapshot that each server is receiving, and the end offset so far. */
+  readonly #partialSnapshots = new Map<ServerId, { index: number; end: number }>();
+
+  started(server: ServerId): undefined {
+    this.#partialSnapshots.delete(server);
+  }
+
+  step(server: ServerId, { event, before, effects }: ServerStep): string | undefined {
+    for (const effect of effects) {
+      if (effect.type !== 'storeChunk') continue;
+      const installation = before!.context.installation;
+      const isFromSameLeader =
+        event?.type === 'InstallSnapshotRequest' && event.term === installation?.term;
+      if (isFromSameLeader && effect.base.index < installation!.base.index) {
+        return `${server} abandons snapshot ${installation!.base.index} for ${effect.base.index}`;
+      }
+      const violation = this.#checkChunk(server, effect);
+      if (violation !== undefined) return violation;
+    }
+    return undefined;
+  }
+
+  #checkChunk(server: ServerId, { base: { index }, offset, bytes }: StoreChunk) {
+    const before = this.#partialSnapshots.get(server);
+    this.#partialSnapshots.set(server, { index, end: offset + bytes.length });
+    if (offset === 0) return undefined;
+    this.sometimes['a piece of a snapshot followed another']++;
+    if (before?.index === index && before.end === offset) return undefined;
+    return `${server} puts byte ${offset} of snapshot ${index} after byte ${before?.end ?? 0}`;
+  }
+}
+
+/**
+ * A leader whose disk is not working blocks a cluster that could proceed without it. It must try to
+ * transfer leadership to a responsive voter (thesis §3.10). The transfer need not succeed.
+ */
+export const fitLeaders: Law = {
+  name: 'Fit Leaders',
+  sentence:
+    'A leader that has committed in its term, and whose disk is not working, starts a ' +
+    'transfer at its next heartbeat if a voter is responsive.',
+  watch: () => new FitLeadersWatch(),
+};
+
+class FitLeadersWatch implements Watch {
+  readonly sometimes = { 'a leader with a bad disk was about to hand over': 0 };
+
+  step(server: ServerId, { event, before, after }: ServerStep): string | undefined {
+    if (event?.type !== 'timer.heartbeat') return undefined;
+    const { context } = before!;
+    const { leadership, disk, commitIndex } = context;
+    if (disk === 'ok' || leadership === undefined || leadership.transfer !== undefined) {
+      return undefined;
+    }
+    // Before its no-op commits, a leader does not know which entries are committed.
+    if (commitIndex < leadership.noOpIndex) return undefined;
+    if (!hasResponsiveVoter(context, event.atMs) || after.context.leadership === undefined)
+      return undefined;
+    this.sometimes['a leader with a bad disk was about to hand over']++;
+    if (after.context.leadership.transfer !== undefined) return undefined;
+    return `${server} keeps leading with a disk that is ${disk}`;
+  }
+}
+
+/** Whether another voter has responded within the minimum election timeout. */
+function hasResponsiveVoter(
+  { id, configuration, leadership, settings }: ServerContext,
+  atMs: number,
+) {
+  return configuration.voters.flat().some((voter) => {
+    const contactMs = leadership!.progress[voter]?.contactMs ?? Number.NEGATIVE_INFINITY;
+    return voter !== id && atMs - contactMs < settings.electionTimeoutMinMs;
+  });
+}
