@@ -1,5 +1,4 @@
 /** Measures the CPU time of a follower's machine and stepper for a one-entry AppendEntries. */
-
 import { firstEntry } from '../actors/bootstrap.js';
 import { noSnapshot } from '../machines/context.js';
 import type { Entry } from '../machines/entry.js';

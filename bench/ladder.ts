@@ -3,7 +3,6 @@
  * 256 and 1,024 outstanding. openraft publishes the same series (Rust, M1 Max): 33 k, 912 k, 1.81 M
  * and 3.0 M per second.
  */
-
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { type Cluster, createCluster } from '../actors/cluster.js';
 
@@ -38,10 +37,8 @@ export async function run(print: (line: string) => void): Promise<boolean> {
     const rate = Math.round(await measureRate(cluster, outstanding, levelMs));
     await cluster.stop();
     const text = rate.toLocaleString('en').padStart(9);
-    print(
-      `  ${String(outstanding).padStart(5)} outstanding: ${text} per second (goal ` +
-        `${goal / 1_000} k)`,
-    );
+    const level = String(outstanding).padStart(5);
+    print(`  ${level} outstanding: ${text} per second (goal ${goal / 1_000} k)`);
   }
   return true;
 }

@@ -3,7 +3,6 @@
  * all invariant checks enabled. An event is a message, timer or disk completion delivered to a
  * server.
  */
-
 import { fromReducer } from '../actors/applying/fromReducer.js';
 import { raftLaws } from '../properties/laws/raft/raftLaws.js';
 import type { LoadItem, Schedule } from '../sim/schedule.js';

@@ -3,16 +3,15 @@
 /** Prints one line of output. */
 export type Print = (line: string) => void;
 
+type Row = readonly string[];
+
 /** Returns the lines of a table. Every row must have as many cells as `header`. */
-export function tableLines(
-  header: readonly string[],
-  rows: readonly (readonly string[])[],
-): string[] {
+export function tableLines(header: Row, rows: readonly Row[]): string[] {
   const allRows = [header, ...rows];
   const widths = header.map((_, column) =>
     Math.max(...allRows.map((row) => (row[column] ?? '').length)),
   );
-  const formatRow = (row: readonly string[]) =>
+  const formatRow = (row: Row) =>
     row.map((cell, column) => align(cell, widths[column]!)).join('  ');
   const rule = widths.map((width) => '-'.repeat(width)).join('  ');
   return [formatRow(header), rule, ...rows.map(formatRow)].map((text) => text.trimEnd());

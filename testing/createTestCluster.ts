@@ -3,7 +3,6 @@
  * and simulated disks, with faults that the test injects. It is deterministic: two runs of a test
  * are identical, whatever the speed of the machine.
  */
-
 import { NEVER, Subject, type Subscription } from 'rxjs';
 import { jsonCodec, type MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { AsyncClient, type CallOptions } from '../actors/client/asyncClient.js';

@@ -55,11 +55,7 @@ export async function propertyTest<M extends AnyStateMachine>(
 }
 
 /** Steps the model through `events`. Skips impossible events, and stops at a final state. */
-function stepsOf(
-  model: MachineModel,
-  initial: ModelState,
-  events: readonly EventObject[],
-): readonly PathStep[] {
+function stepsOf(model: MachineModel, initial: ModelState, events: readonly EventObject[]) {
   const steps: PathStep[] = [];
   for (const event of events) {
     const last = steps.at(-1) ?? initial;

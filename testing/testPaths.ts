@@ -82,10 +82,7 @@ export class NotAllTaken extends Error {
   }
 }
 
-function assertInvariant(
-  paths: readonly ModelPath[],
-  invariant: (snapshot: unknown) => boolean,
-): void {
+function assertInvariant(paths: readonly ModelPath[], invariant: (snapshot: unknown) => boolean) {
   for (const { initial, steps } of paths) {
     [initial, ...steps].forEach(({ snapshot }, index) => {
       if (invariant(snapshot)) return;

@@ -1,5 +1,4 @@
 /** Formats the results of mutation testing as a Markdown table and as `docs/mutants.md`. */
-
 import { countText } from '../cli/terminal/countText.js';
 import { allMutants, mutantTopics } from '../properties/mutants/allMutants.js';
 import type { Mutant } from '../properties/mutants/mutant.js';

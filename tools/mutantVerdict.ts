@@ -99,11 +99,7 @@ async function searchVerdict(mutant: Mutant, limits: SearchLimits): Promise<Muta
   return checkBaseline(mutant, pinned) ?? { by: 'pinned', laws, size: sizeOf(pinned) };
 }
 
-function summarizeCatches(
-  mutant: Mutant,
-  found: readonly Detection[],
-  seeds: number,
-): MutantVerdict {
+function summarizeCatches(mutant: Mutant, found: Detection[], seeds: number): MutantVerdict {
   const baselineFailure = found
     .map((item) => checkBaseline(mutant, item))
     .find((item) => item !== undefined);

@@ -2,7 +2,6 @@
  * A closed-loop load generator over TCP: each response triggers the next request, so a fixed number
  * of operations is always in flight. Requests triggered by one read are sent in one write.
  */
-
 import { connect, type Socket } from 'node:net';
 import { percentile } from '../percentile.js';
 import type { OperationKind } from './workload.js';

@@ -4,7 +4,6 @@
  * system that acknowledges before fsync would win every comparison. Then they run the same
  * workloads in alternating rounds. All targets are ratios within one run.
  */
-
 import { sleep } from '../../cli/polling.js';
 import { processCpuSeconds, residentBytes } from '../cpuTime.js';
 import { etcdVersion } from '../harness/etcdCluster.js';
@@ -94,11 +93,7 @@ async function compareContenders(
 }
 
 /** Starts a contender, checks durability and writes every key. Returns idle MB per server. */
-async function prepareContender(
-  contender: Contender,
-  folder: string,
-  print: Print,
-): Promise<number[]> {
+async function prepareContender(contender: Contender, folder: string, print: Print) {
   await contender.cluster.startAll({ bootstrap: true });
   const { pids } = contender.cluster;
   const cpuSecondsBefore = processCpuSeconds(pids);

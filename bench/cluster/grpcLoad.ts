@@ -2,7 +2,6 @@
  * Load generator for etcd's KV service: pre-encoded gRPC calls over a subset of HTTP/2 (RFC 9113,
  * RFC 7541). It shares CPUs with the servers, and `node:http2` costs several times as much.
  */
-
 import { type Load, type LoadGenerator, type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { concatenate, putRequest, rangeRequest } from './grpcMessage.js';
 import { benchValue, keyName, type OperationKind, RequestBlock, valueBytes } from './workload.js';

@@ -1,5 +1,4 @@
 /** The systems that the cluster benchmark compares, and the measurement of their performance. */
-
 import { machineCpuSeconds, processCpuSeconds } from '../cpuTime.js';
 import { EtcdCluster, etcdCall } from '../harness/etcdCluster.js';
 import type { ProcessCluster } from '../harness/processCluster.js';

@@ -131,6 +131,8 @@ function dsyncDescriptorsOf(pid: number): Set<number> {
   return new Set(names.map(Number));
 }
 
+type FlushCounts = ReadonlyMap<string, number>;
+
 /** Returns each disk's flush requests since boot. Empty if the kernel does not count them. */
 export function readFlushCounts(): Map<string, number> {
   try {
@@ -151,9 +153,6 @@ export function parseFlushCounts(diskstats: string): Map<string, number> {
 }
 
 /** Returns the number of flush requests that the busiest disk received between two samples. */
-export function flushesBetween(
-  before: ReadonlyMap<string, number>,
-  after: ReadonlyMap<string, number>,
-): number {
+export function flushesBetween(before: FlushCounts, after: FlushCounts): number {
   return Math.max(0, ...[...after].map(([disk, count]) => count - (before.get(disk) ?? 0)));
 }

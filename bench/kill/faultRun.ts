@@ -1,5 +1,4 @@
 /** The kill test's main scenario: injects every fault in turn into a healthy cluster. */
-
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { withCluster } from '../harness/processCluster.js';

@@ -1,5 +1,4 @@
 /** Periodically kills and restarts a random server while members change or slots move. */
-
 import { sleep } from '../../cli/polling.js';
 import { draw } from '../../sim/random.js';
 import type { ProcessCluster } from '../harness/processCluster.js';

@@ -3,7 +3,6 @@
  * before the kill to 1.5 s after it. The rows are also stored as JSON Lines, so the plot can be
  * redrawn.
  */
-
 import { median, percentile } from '../percentile.js';
 import type { PlotTheme } from '../plotTheme.js';
 import { countsPerBin, type Gap, gapMs } from './gaps.js';
@@ -26,10 +25,7 @@ export interface KillRow {
 }
 
 /** Returns a row for each round that killed the leader. `acknowledgedMs` must be ascending. */
-export function killRows(
-  acknowledgedMs: readonly number[],
-  gaps: readonly RoundGaps[],
-): readonly KillRow[] {
+export function killRows(acknowledgedMs: readonly number[], gaps: readonly RoundGaps[]): KillRow[] {
   const kills = gaps.filter(({ round }) => round.fault === 'kill leader');
   return kills.map(
     ({ round: { number, beganMs, endedMs, recoveredMs, leaderBefore, leaderAfter }, longest }) => ({

@@ -87,7 +87,6 @@ export function plannedRounds({ rounds, repeats, seed }: RoundPlanOptions): Plan
   }));
 }
 
-
 /** Shorter gaps are reported only if they are the longest of their round. */
 export const reportedMsMin = 100;
 /** Limit for the median gap of the rounds that remove the leader. */
@@ -144,4 +143,3 @@ export function verifyGaps(gaps: readonly RoundGaps[]): readonly string[] {
     ),
   ];
 }
-

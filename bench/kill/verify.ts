@@ -41,8 +41,7 @@ export function verifyTags(
     'acknowledged tags are present': sent
       .filter(({ tag, outcome }) => outcome.type === 'done' && !seen.has(tag))
       .map(
-        ({ tag, key, settledMs }) =>
-          `${tag} in ${key}, acknowledged at ${formatSeconds(settledMs)}`,
+        ({ tag, key, settledMs: ms }) => `${tag} in ${key}, acknowledged at ${formatSeconds(ms)}`,
       ),
     'applied once': duplicatesIn(occurrences).map(({ tag, key }) => `${tag} in ${key}, again`),
     'rejected appends are absent': occurrences
@@ -152,10 +151,7 @@ export function verifyOutages(sent: readonly SentTag[], outages: readonly Outage
   });
 }
 
-function isAcknowledgedDuring(
-  { sentMs, settledMs, outcome }: SentTag,
-  { fromMs, toMs }: Outage,
-): boolean {
+function isAcknowledgedDuring({ sentMs, settledMs, outcome }: SentTag, { fromMs, toMs }: Outage) {
   if (outcome.type !== 'done' || settledMs <= fromMs || settledMs > toMs) return false;
   return sentMs > fromMs || settledMs > fromMs + graceMs;
 }

@@ -4,7 +4,6 @@
  *
  * Needs Linux, about 10 GB of disk and 15 minutes.
  */
-
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -69,12 +68,7 @@ export async function run(print: Print, megabytesMax = Infinity) {
 }
 
 /** Runs one job, measures its memory and removes its output. */
-async function measureJob(
-  app: string,
-  inputPath: string,
-  megabytes: number,
-  folder: string,
-): Promise<JobMemory> {
+async function measureJob(app: string, inputPath: string, megabytes: number, folder: string) {
   const out = join(folder, 'out');
   const args = ['mapreduce', 'run', '--app', app, '--workers', '2', '--reduce', '2', '--out', out];
   const commandLine = [process.execPath, compiledMainPath, ...args, inputPath];

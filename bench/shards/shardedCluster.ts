@@ -1,5 +1,4 @@
 /** Helpers for sharded clusters: query the groups, move slots, and find keys by slot. */
-
 import { waitFor } from '../../cli/polling.js';
 import type { ShardGroupReport, ShardsReport } from '../../services/kv/hosting/shardsReport.js';
 import { latin1Bytes } from '../../services/kv/protocol/latin1.js';

@@ -1,5 +1,4 @@
 /** Benchmarks sharding: throughput of several groups, cost of a move, and size of a rebalance. */
-
 import { sleep } from '../../cli/polling.js';
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
 import { keySlot, slotCount } from '../../services/kv/store/keySlot.js';
@@ -94,10 +93,7 @@ async function compareThroughput(
 }
 
 /** Returns the SETs per second of each cluster. */
-async function measureRates(
-  clusters: readonly RaftchartCluster[],
-  outstanding: number,
-): Promise<number[]> {
+async function measureRates(clusters: readonly RaftchartCluster[], outstanding: number) {
   const totals: { readonly load: Load; operations: number; seconds: number }[] = [];
   try {
     for (const cluster of clusters) {

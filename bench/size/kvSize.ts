@@ -2,7 +2,6 @@
  * Benchmarks one key-value state machine with a million keys of 100 bytes (or the size argument).
  * Measures memory per key, snapshot cost, and the longest event-loop pause.
  */
-
 import { encodeCommand, operation } from '../../services/kv/store/kvCommand.js';
 import { type KvStateMachine, kvStateMachine } from '../../services/kv/store/kvStore.js';
 import { keyName, valueBytes } from '../cluster/workload.js';
@@ -93,7 +92,7 @@ class LoadedStore {
   async #applyInTicks(
     count: number,
     nextKey: () => number,
-    onTick: () => void = () => {},
+    onTick = () => {},
   ): Promise<LoopPauses> {
     const pauses = new LoopPauses();
     for (let done = 0; done < count; done += commandsPerTick) {

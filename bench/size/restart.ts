@@ -2,7 +2,6 @@
  * Measures how long a server takes to restart after a million SETs (or the size argument): once
  * with the whole log and no snapshot, and once with the default snapshot settings.
  */
-
 import { nodeDisk } from '../../actors/store/nodeDisk.js';
 import { walStore } from '../../actors/store/wal/walStore.js';
 import { type Entry, proposal } from '../../machines/entry.js';

@@ -1,6 +1,4 @@
 /** A load of SETs over one connection, for any number of distinct keys. */
-
-import type { Load } from '../cluster/closedLoop.js';
 import { openClosedLoop } from '../cluster/closedLoop.js';
 import { encodeRespCommand, okReplyBytes } from '../cluster/respLoad.js';
 import { ReplyScanner, replyAt } from '../cluster/respReply.js';
@@ -13,11 +11,7 @@ const requestTemplate = encodeRespCommand('SET', keyName(0), benchValue);
 const keyOffset = new TextDecoder().decode(requestTemplate).indexOf(keyName(0));
 
 /** Keeps `outstanding` SETs in flight to `port`. `nextKey` returns the number of each key. */
-export function openSetLoad(
-  port: number,
-  outstanding: number,
-  nextKey: () => number,
-): Promise<Load> {
+export function openSetLoad(port: number, outstanding: number, nextKey: () => number) {
   return openClosedLoop(port, 1, outstanding, () => {
     const scanner = new ReplyScanner();
     const startMs: number[] = [];

@@ -3,8 +3,7 @@
  * Measures a snapshot under write load, and how an empty server catches up from compacted logs:
  * undisturbed, suspended during the installation, and killed during it.
  */
-
-import { cpSync, lstatSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
@@ -46,11 +45,7 @@ export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
 }
 
 /** Writes all keys to two of the servers, and compacts their logs. The third is not started. */
-async function fill(
-  servers: readonly MonitoredServer[],
-  keys: number,
-  print: Print,
-): Promise<void> {
+async function fill(servers: readonly MonitoredServer[], keys: number, print: Print) {
   for (const server of servers) await server.bootstrap();
   const running = servers.slice(0, 2);
   for (const server of running) server.start();
@@ -271,9 +266,7 @@ export class JoinTrial {
 function withCopiedFolder(server: MonitoredServer, name: string): MonitoredServer {
   const { folder, id } = server.options;
   const copy = join(dirname(dirname(folder)), name, id);
-  // A killed server leaves its lock behind, a socket that Node cannot copy.
-  const filter = (path: string) => !lstatSync(path).isSocket();
-  cpSync(folder, copy, { recursive: true, filter });
+  cpSync(folder, copy, { recursive: true });
   const unlimited = Number.MAX_SAFE_INTEGER;
   const settings = { snapshotAfterBytes: unlimited, snapshotAfterEntries: unlimited };
   return server.withFolder(copy, settings);

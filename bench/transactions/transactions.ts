@@ -154,7 +154,7 @@ function twoGroupWrites(keys: CrossGroupKeys): WorkloadComparison {
       encode: (key) =>
         encodeRespCommand(
           'MSET',
-          ...keys.acrossGroups(key, 2).flatMap((groupKey) => [groupKey, benchValue]),
+          ...keys.acrossGroups(key, 2).flatMap((name) => [name, benchValue]),
         ),
       replyBytes: okReplyBytes,
     }),

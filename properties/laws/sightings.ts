@@ -228,11 +228,8 @@ class ElectionSightings implements Watch {
     if (previous === 'candidate' && current === 'follower' && isSameTerm && !isTimeout) {
       sometimes['a candidate stepped back for a leader of its term']++;
     }
-    if (
-      previous === 'preCandidate' &&
-      current === 'follower' &&
-      event?.type === 'AppendEntriesRequest'
-    ) {
+    const isFromLeader = event?.type === 'AppendEntriesRequest';
+    if (previous === 'preCandidate' && current === 'follower' && isFromLeader) {
       sometimes['a pre-candidate stepped back for a leader']++;
     }
     if (previous === 'leader' && current === 'follower' && event?.type === 'timer.heartbeat') {

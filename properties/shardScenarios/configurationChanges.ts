@@ -1,5 +1,4 @@
 /** Scenarios for the shard controller alone (rows C1 to C10). */
-
 import { countShardsByGroup, ownerOf } from '../../services/shardable/shardRanges.js';
 import type { ShardConfiguration, ShardGroups } from '../../services/shards/shardConfiguration.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';

@@ -68,11 +68,8 @@ export const partitionControllerJoin: ShardScenario = {
     lab.controller.connect(oldLeader);
     lab.sleep(2 * labElectionTimeoutMs);
     lab.plan.refresh();
-    const { latest } = lab.plan;
-    assertThat(
-      Object.keys(latest.groups).join() === groupName(0),
-      'the change of a deposed controller took effect',
-    );
+    const names = Object.keys(lab.plan.latest.groups);
+    assertThat(names.join() === groupName(0), 'the change of a deposed controller took effect');
     lab.plan.settle();
     lab.crash(1, 2);
     texts.check();

@@ -1,5 +1,4 @@
 /** All sharding scenarios, after the MIT labs' tests of a shard controller and a sharded store. */
-
 import * as challenges from './challenges.js';
 import * as changing from './changingGroups.js';
 import * as controller from './configurationChanges.js';

@@ -41,20 +41,17 @@ export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
       /** Half of the faults start during a move. */
       const startTime = (at: number, midst: MidMoveTime | null) =>
         midst === null ? at : resolveMidMoveTime(midst, wishes, isPlanned);
-      const moves = isPlanned ? planEvents(wishes, groups, readyMs) : directMoves(wishes, groups);
+      const moves = isPlanned ? planEvents(wishes, groups) : directMoves(wishes, groups);
       return {
         groups,
         servers,
         forMs,
         quietMs,
         settings,
-        windows: windows.map(({ sketch: drawn, group, midst }) =>
-          windowOf(
-            { ...drawn, at: startTime(drawn.at, midst) },
-            pickGroup(groups, group),
-            kinds.flat(),
-          ),
-        ),
+        windows: windows.map(({ sketch, group, midst }) => {
+          const at = startTime(sketch.at, midst);
+          return windowOf({ ...sketch, at }, pickGroup(groups, group), kinds.flat());
+        }),
         load: [...moves, ...adds, ...finalReads()].sort((a, b) => a.at - b.at),
         deviations: [],
         cutOffs: cutOffs.map(({ at, dur, group, midst }) => ({
@@ -215,11 +212,7 @@ function directMoves(requests: readonly MoveRequest[], groups: readonly string[]
  * Turns requests into plan events. After all groups have joined, `from` selects a join, a leave or
  * a reassignment. The groups then move the shards themselves.
  */
-function planEvents(
-  requests: readonly MoveRequest[],
-  groups: readonly string[],
-  fromMs: number,
-): GroupLoadItem[] {
+function planEvents(requests: readonly MoveRequest[], groups: readonly string[]): GroupLoadItem[] {
   const others = groups.slice(1);
   const joinEvent = (names: readonly string[]): ShardsEvent => ({
     type: 'join',
@@ -235,7 +228,7 @@ function planEvents(
       event: from === null ? reassignment : from === 0 ? joinEvent([name]) : leaveEvent,
     };
   });
-  return [{ at: fromMs, event: joinEvent(others) }, ...later].map(({ at: ms, event }) => ({
+  return [{ at: readyMs, event: joinEvent(others) }, ...later].map(({ at: ms, event }) => ({
     at: ms,
     client: 9,
     group: groups[0]!,

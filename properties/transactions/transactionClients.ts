@@ -110,11 +110,7 @@ export class TransactionClients {
     this.#owners.set(shard, to === '' ? this.#nextGroupFor(shard) : to);
   };
 
-  #transact(
-    client: number,
-    { steps, diesAfter }: TransactionRequest,
-    called = this.#groups.nowMs,
-  ): void {
+  #transact(client: number, { steps, diesAfter }: TransactionRequest, called = this.#groups.nowMs) {
     let indexesByGroup: ReadonlyMap<string, readonly number[]> = new Map();
     const { history } = this;
     const invocation = { client, input: { steps }, called };
@@ -172,10 +168,7 @@ export class TransactionClients {
   }
 
   /** A sender that crashes after `commandsMax` commands. The last one is still delivered. */
-  #crashingSender(
-    client: number,
-    commandsMax = Number.POSITIVE_INFINITY,
-  ): SendCommand<ListStep, unknown> {
+  #crashingSender(client: number, commandsMax = Infinity): SendCommand<ListStep, unknown> {
     let sentCount = 0;
     return (group, protocolCommand, onResponse) => {
       if (++sentCount > commandsMax) return;
@@ -230,7 +223,7 @@ function outputOf(results: ResultsByGroup<unknown>, group: string, index: number
 type List = readonly ListValue[];
 type Part = ReadPart<{ readonly key: string }>;
 
-const { readings: codec } = jsonShardCodec;
+const { readings: readCodec } = jsonShardCodec;
 
 export interface ReadClientsOptions {
   readonly groups: SimulatedGroups;
@@ -250,11 +243,7 @@ class ReadClients {
     this.#options = options;
   }
 
-  read(
-    client: number,
-    steps: readonly ListStep[],
-    done: (onRead: ReadOutcome<readonly List[]>) => void,
-  ): void {
+  read(client: number, steps: Steps, done: (outcome: ReadOutcome<readonly List[]>) => void): void {
     const { groupOf } = this.#options;
     const parts = () =>
       steps.map(({ key }): Part => {
@@ -290,11 +279,7 @@ class ReadClients {
     }
   }
 
-  #query(
-    client: number,
-    { group, query }: Part,
-    onRead: (result: PartReadResult<List>) => void,
-  ): void {
+  #query(client: number, { group, query }: Part, onRead: (result: PartReadResult<List>) => void) {
     this.#options.groups.request({ client, group, query }, ({ output }, outcome) => {
       if (outcome.type === 'done') return onRead({ index: outcome.index, answer: output as List });
       if (outcome.type !== 'threw') return onRead('silent');
@@ -308,8 +293,8 @@ class ReadClients {
     const batcher =
       this.#batchers.get(client) ??
       new ReadValidationBatcher((group, readings, onValidated) => {
-        groups.request({ client, group, query: codec!.query(readings) }, ({ output }) =>
-          onValidated(codec!.readAnswer(output)),
+        groups.request({ client, group, query: readCodec!.query(readings) }, ({ output }) =>
+          onValidated(readCodec!.readAnswer(output)),
         );
       }, exactClock(groups.clock));
     this.#batchers.set(client, batcher);

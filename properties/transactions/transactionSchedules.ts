@@ -1,5 +1,4 @@
 /** Generates random schedules with transactions, coordinator crashes, shard moves and faults. */
-
 import * as fc from 'fast-check';
 import type { FaultKind } from '../../sim/faults/fault.js';
 import type { CutOff, GroupLoadItem, GroupsSchedule } from '../../sim/groups/groupsSchedule.js';

@@ -103,10 +103,8 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
     const file = await resultOf<DiskFile>((done) => disk.create('log', 1_000, done));
     check(file.name === 'log', 'the file has the given name');
     const bytes = await fileContent(await reopen(), 'log');
-    check(
-      bytes.length === 1_000 && bytes.every((byte) => byte === 0),
-      'the file contains only zeros',
-    );
+    const isZeroed = bytes.length === 1_000 && bytes.every((byte) => byte === 0);
+    check(isZeroed, 'the file contains only zeros');
   },
 
   async 'keeps synced data across a crash'({ disk, reopen }) {
@@ -140,10 +138,8 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
     await resultOf((done) => file.write(8, encodeUtf8('grown'), done));
     await resultOf((done) => file.sync(done));
     const bytes = await fileContent(await reopen(), 'log');
-    check(
-      bytes.length === 13 && decodeUtf8(bytes.subarray(8)) === 'grown',
-      'the file ends where the write ends',
-    );
+    const isExtended = bytes.length === 13 && decodeUtf8(bytes.subarray(8)) === 'grown';
+    check(isExtended, 'the file ends where the write ends');
   },
 
   async 'writes a megabyte'({ disk, reopen }) {
@@ -230,10 +226,8 @@ const partialReadTests: ContractTests<DiskUnderTest> = {
       await readPart(file, 8, 2 ** 40),
     ];
     check(String(parts) === '0123,4,89', `not ${String(parts)}`);
-    check(
-      (await readPart(file, 10, 5)) === '' && (await readPart(file, 99, 5)) === '',
-      'empty past end',
-    );
+    for (const offset of [10, 99])
+      check((await readPart(file, offset, 5)) === '', 'empty past end');
     await new Promise<void>((resolve) => file.close(resolve));
   },
 
@@ -272,16 +266,13 @@ async function readPart(file: ReadableFile, offset: number, length: number): Pro
  */
 export function diskContract(make: () => Promise<DiskUnderTest>, runner: Runner): void {
   const end = async (subject: DiskUnderTest): Promise<void> => subject.close?.();
-  registerTests(
-    runner,
-    { make, end },
-    {
-      'random-access files': randomAccessTests,
-      'whole files': wholeFileTests,
-      'growing files': growingFileTests,
-      'partial reads': partialReadTests,
-      'the folder lock': folderLockTests,
-      errors: errorCodeTests,
-    },
-  );
+  const groups = {
+    'random-access files': randomAccessTests,
+    'whole files': wholeFileTests,
+    'growing files': growingFileTests,
+    'partial reads': partialReadTests,
+    'the folder lock': folderLockTests,
+    errors: errorCodeTests,
+  };
+  registerTests(runner, { make, end }, groups);
 }

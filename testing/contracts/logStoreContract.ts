@@ -62,10 +62,8 @@ const snapshotTests: ContractTests<LogStoreUnderTest> = {
     await writeSnapshot(store, baseAt(2), 'whole');
     const writer = await beginSnapshot(store, baseAt(4));
     await resultOf((done) => writer.write(encodeUtf8('part'), done));
-    check(
-      (await errorOf((done) => store.openSnapshot(baseAt(4), done))) !== undefined,
-      'not visible',
-    );
+    const error = await errorOf((done) => store.openSnapshot(baseAt(4), done));
+    check(error !== undefined, 'not visible');
     const reopened = await reopen();
     checkSnapshotAndLog(await openStore(reopened), 2, 5);
     check((await readSnapshot(reopened, baseAt(2))) === 'whole', 'the previous snapshot is intact');
@@ -187,19 +185,14 @@ const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
 };
 
 /** A log of six entries of term 1 is discarded for a snapshot that does not match it. */
-async function testLogIsDiscarded(
-  base: LogBase,
-  { store, reopen }: LogStoreUnderTest,
-): Promise<void> {
+async function testLogIsDiscarded(base: LogBase, { store, reopen }: LogStoreUnderTest) {
   await openAndBootstrap(store);
   await appendDurably(store, entryWrites(1, 6));
   await writeSnapshot(store, base, 'another');
   const reopened = await reopen();
   const recovered = await openStore(reopened);
-  check(
-    recovered.entries.length === 0 && recovered.base.index === base.index,
-    'the log is discarded',
-  );
+  const isDiscarded = recovered.entries.length === 0 && recovered.base.index === base.index;
+  check(isDiscarded, 'the log is discarded');
   check(recovered.base.term === base.term, 'the base has the term of the snapshot');
   check(recovered.currentTerm >= base.term, 'the current term is at least that of the snapshot');
   const { index, term } = base;
@@ -256,11 +249,8 @@ const compactionTests: ContractTests<LogStoreUnderTest> = {
     await closeStore(store);
     const recovered = await openStore(await reopen());
     checkSnapshotAndLog(recovered, 20, 30);
-    checkAll(
-      recovered.entries,
-      ({ index, term }) => term === (index < 12 ? 1 : 2),
-      'the new entries are kept',
-    );
+    const areNew = recovered.entries.every(({ index, term }) => term === (index < 12 ? 1 : 2));
+    check(areNew, 'the new entries are kept');
   },
 
   async 'works repeatedly across restarts'({ store, reopen }) {
@@ -273,10 +263,8 @@ const compactionTests: ContractTests<LogStoreUnderTest> = {
       await closeStore(current);
       current = await reopen();
       checkSnapshotAndLog(await openStore(current), last - 2, last);
-      check(
-        (await readSnapshot(current, baseAt(last - 2))) === `up to ${last - 2}`,
-        'the snapshot is read',
-      );
+      const text = await readSnapshot(current, baseAt(last - 2));
+      check(text === `up to ${last - 2}`, 'the snapshot is read');
     }
   },
 };
@@ -315,13 +303,9 @@ async function readSnapshot(store: LogStore, base: LogBase): Promise<string> {
 }
 
 /** Returns one write for each entry from index `from` to `to`, numbered from `number`. */
-function entryWrites(
-  from: number,
-  to: number,
-  { term = 1, number = from, length = 400 } = {},
-): Write[] {
+function entryWrites(from: number, to: number, { term = 1, number = from } = {}): Write[] {
   return Array.from({ length: to - from + 1 }, (_, i) =>
-    entriesWrite(number + i, [textEntry(from + i, term, `${from + i}`.padStart(length, '.'))]),
+    entriesWrite(number + i, [textEntry(from + i, term, `${from + i}`.padStart(400, '.'))]),
   );
 }
 
@@ -578,18 +562,15 @@ const closingTests: ContractTests<LogStoreUnderTest> = {
  */
 export function logStoreContract(make: () => Promise<LogStoreUnderTest>, runner: Runner): void {
   const end = async (subject: LogStoreUnderTest): Promise<void> => subject.close?.();
-  registerTests(
-    runner,
-    { make, end },
-    {
-      bootstrap: bootstrapTests,
-      writes: writeTests,
-      durability: durabilityTests,
-      snapshots: snapshotTests,
-      'the log after a snapshot': logAfterSnapshotTests,
-      compaction: compactionTests,
-      'free space': freeSpaceTests,
-      closing: closingTests,
-    },
-  );
+  const groups = {
+    bootstrap: bootstrapTests,
+    writes: writeTests,
+    durability: durabilityTests,
+    snapshots: snapshotTests,
+    'the log after a snapshot': logAfterSnapshotTests,
+    compaction: compactionTests,
+    'free space': freeSpaceTests,
+    closing: closingTests,
+  };
+  registerTests(runner, { make, end }, groups);
 }

@@ -32,11 +32,7 @@ export function entriesWrite(number: number, newEntries: readonly Entry[]): Writ
   return { number, currentTerm: 0, votedFor: undefined, isVote: false, entries: newEntries };
 }
 
-export function voteWrite(
-  number: number,
-  currentTerm: number,
-  votedFor: string | undefined,
-): Write {
+export function voteWrite(number: number, currentTerm: number, votedFor?: string): Write {
   return { number, currentTerm, votedFor, isVote: true, entries: [] };
 }
 

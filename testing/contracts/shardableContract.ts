@@ -40,10 +40,8 @@ const tests: ContractTests<ShardableUnderTest> = {
       const matches = (shard: number) =>
         queryResult(test, destination, shard) === queryResult(test, source, shard);
       check(matches(first!) && matches(second!), 'the destination returns the same results');
-      check(
-        queryResult(test, destination, third!) === queryResult(test, test.make(), third!),
-        'no extra data',
-      );
+      const empty = queryResult(test, test.make(), third!);
+      check(queryResult(test, destination, third!) === empty, 'no extra data');
     }
   },
 
@@ -65,10 +63,8 @@ const tests: ContractTests<ShardableUnderTest> = {
     for (const chunk of chunksOf(source, { first: first!, last: first! }, 1_000))
       destination.take(chunk, 7);
     restored.restore([...destination.snapshot()]);
-    check(
-      queryResults(test, restored) === queryResults(test, destination),
-      'the restored results match',
-    );
+    const expected = queryResults(test, destination);
+    check(queryResults(test, restored) === expected, 'the restored results match');
   },
 };
 

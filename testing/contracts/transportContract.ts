@@ -25,6 +25,7 @@ import {
 
 /** The term of every stream in these tests. */
 const leaderTerm = 3;
+const hasArrived = (responses: readonly ForwardAnswer[]) => responses.length > 0;
 
 /** Each request gets exactly one response, and `unknown` only if it might have been executed. */
 const responseTests: ContractTests<TransportPair> = {
@@ -32,23 +33,16 @@ const responseTests: ContractTests<TransportPair> = {
     const { stream, arrived } = await openStream(pair);
     const count = 100;
     const responses: ForwardAnswer[][] = [];
-    for (let i = 0; i < count; i++)
-      responses.push(sendRequest(stream, i % 2 === 0 ? 'command' : 'query', i));
+    const kindOf = (i: number) => (i % 2 === 0 ? 'command' : 'query');
+    for (let i = 0; i < count; i++) responses.push(sendRequest(stream, kindOf(i), i));
     await eventually(() => arrived.length === count, 'all requests arrive');
     checkAll(arrived, ({ bytes }, i) => bytes[0] === i, 'requests arrive in order');
-    checkAll(
-      arrived,
-      ({ kind }, i) => kind === (i % 2 === 0 ? 'command' : 'query'),
-      'requests keep their kind',
-    );
+    checkAll(arrived, ({ kind }, i) => kind === kindOf(i), 'requests keep their kind');
     for (const request of arrived.toReversed()) {
       request.answer({ type: 'done', index: request.bytes[0]!, bytes: request.bytes });
       request.answer({ type: 'threw', message: 'answered twice' });
     }
-    await eventually(
-      () => responses.every((received) => received.length > 0),
-      'all requests get a response',
-    );
+    await eventually(() => responses.every(hasArrived), 'all requests get a response');
     stream.close();
     checkAll(responses, (received) => received.length === 1, 'each request gets one response');
     const isMatched = responses.every(
@@ -85,10 +79,7 @@ const responseTests: ContractTests<TransportPair> = {
     const received = kinds.map((_, i) => sendRequest(stream, 'command', i));
     await eventually(() => arrived.length === kinds.length, 'all requests arrive');
     arrived.forEach((request, i) => request.answer(kinds[i]!));
-    await eventually(
-      () => received.every((responses) => responses.length > 0),
-      'all responses arrive',
-    );
+    await eventually(() => received.every(hasArrived), 'all responses arrive');
     check(JSON.stringify(received.flat()) === JSON.stringify(kinds), 'responses are unchanged');
   },
 
@@ -345,10 +336,8 @@ const joiningTests: ContractTests<TransportPair> = {
     if (pair.a.meet === undefined) return;
     await openPair(pair, { b: { clusterId: 'another' } });
     const foreign = await handshake(pair);
-    check(
-      foreign instanceof Error && /cluster/u.test(foreign.message),
-      'the error names the cluster',
-    );
+    const namesCluster = foreign instanceof Error && /cluster/u.test(foreign.message);
+    check(namesCluster, 'the error names the cluster');
     await new Promise<void>((resolve) => pair.b.close(resolve));
     const absent = await handshake(pair);
     check(absent instanceof Error && /answer/u.test(absent.message), 'the error says "answer"');
@@ -495,11 +484,9 @@ const handshakeTests: ContractTests<TransportPair> = {
     await awaitConnection(pair.b, 'b', pair.a, 'a');
     await eventually(() => noticesOfB.some((notice) => notice.type === 'metStore'), 'b meets a');
     const stores = (notices: TransportNotice[]) => notices.filter((n) => n.type === 'metStore');
-    const expected = [{ type: 'metStore', serverId: 'a', storeId: pair.options('a').storeId }];
-    check(
-      JSON.stringify(stores(noticesOfB)) === JSON.stringify(expected),
-      'b is notified of a once',
-    );
+    const notice = { type: 'metStore', serverId: 'a', storeId: pair.options('a').storeId };
+    const expected = JSON.stringify([notice]);
+    check(JSON.stringify(stores(noticesOfB)) === expected, 'b is notified of a once');
     check(stores(noticesOfA).length === 0, 'a is not notified, since it already knew b');
   },
 
@@ -550,17 +537,14 @@ function entryOf(index: number) {
  * fresh pair from `make`.
  */
 export function transportContract(make: () => Promise<TransportPair>, runner: Runner): void {
-  registerTests(
-    runner,
-    { make, end: (pair) => pair.close() },
-    {
-      messages: messageTests,
-      closing: closingTests,
-      handshake: handshakeTests,
-      'forwarded requests': responseTests,
-      'closing with requests in flight': streamClosingTests,
-      'membership changes': reachTests,
-      'joining servers': joiningTests,
-    },
-  );
+  const groups = {
+    messages: messageTests,
+    closing: closingTests,
+    handshake: handshakeTests,
+    'forwarded requests': responseTests,
+    'closing with requests in flight': streamClosingTests,
+    'membership changes': reachTests,
+    'joining servers': joiningTests,
+  };
+  registerTests(runner, { make, end: (pair) => pair.close() }, groups);
 }

@@ -1,5 +1,4 @@
 /** The clients through which workers append: ioredis, the native Clerk, and etcd's. */
-
 import { Redis, type RedisOptions, ReplyError } from 'ioredis';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
@@ -49,11 +48,8 @@ export interface FailoverOptions {
   readonly responseTimeoutMs: number;
 }
 
-/** Connects to `port`. Returns undefined on failure or after `connectTimeoutMs`. */
-export type Connect = (
-  port: number,
-  responseTimeoutMs: number,
-) => Promise<AppendConnection | undefined>;
+/** Returns undefined on failure or after `connectTimeoutMs`. `timeoutMs` is for responses. */
+export type Connect = (port: number, timeoutMs: number) => Promise<AppendConnection | undefined>;
 
 /** Fails over to another server after any error, and never resends. */
 export class FailoverAppender implements Appender {
@@ -103,15 +99,12 @@ export class EtcdAppender extends FailoverAppender {
   }
 }
 
-async function connectEtcd(
-  port: number,
-  responseTimeoutMs: number,
-): Promise<AppendConnection | undefined> {
+async function connectEtcd(port: number, timeoutMs: number): Promise<AppendConnection | undefined> {
   const client = await EtcdClient.connect(port, connectTimeoutMs).catch(() => undefined);
   return (
     client && {
       append: (key, text) =>
-        client.put(key, text, responseTimeoutMs).then(
+        client.put(key, text, timeoutMs).then(
           () => ({ type: 'done' }),
           ({ message }: Error) => ({ type: 'unknown', reason: message }),
         ),
@@ -173,12 +166,9 @@ export class RedisAppender extends FailoverAppender {
   }
 }
 
-/** Returns a client that never resends, or undefined if the connection fails or times out. */
-export async function connectRedis(
-  port: number,
-  responseTimeoutMs: number,
-): Promise<Redis | undefined> {
-  const client = new Redis({ ...noRetryOptions, port, commandTimeout: responseTimeoutMs });
+/** Returns a client that never resends, or undefined on failure. `timeoutMs` is for responses. */
+export async function connectRedis(port: number, timeoutMs: number): Promise<Redis | undefined> {
+  const client = new Redis({ ...noRetryOptions, port, commandTimeout: timeoutMs });
   // Every error also fails the pending command.
   client.on('error', () => {});
   const isReady = client.connect().then(
@@ -192,11 +182,8 @@ export async function connectRedis(
   return undefined;
 }
 
-async function connectAppender(
-  port: number,
-  responseTimeoutMs: number,
-): Promise<AppendConnection | undefined> {
-  const client = await connectRedis(port, responseTimeoutMs);
+async function connectAppender(port: number, timeoutMs: number): ReturnType<Connect> {
+  const client = await connectRedis(port, timeoutMs);
   if (client === undefined) return undefined;
   return { append: (key, text) => append(client, key, text), close: () => client.disconnect() };
 }

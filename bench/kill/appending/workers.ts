@@ -1,5 +1,4 @@
 /** Workers that append tags sequentially and record each outcome in the history. */
-
 import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/random.js';
 import type { ProcessCluster } from '../../harness/processCluster.js';
@@ -14,10 +13,7 @@ export const tagKeyCount = 16;
 const drainTimeoutMs = 15_000;
 
 /** The keys to which tags are appended. */
-export const tagKeys: readonly string[] = Array.from(
-  { length: tagKeyCount },
-  (_, i) => `tags:${i}`,
-);
+export const tagKeys = Array.from({ length: tagKeyCount }, (_, i) => `tags:${i}`);
 
 export interface WorkersOptions {
   readonly history: AppendHistory;

@@ -1,5 +1,4 @@
 /** Runs a case: kills the leader of raftchart, then of etcd, under the same adverse condition. */
-
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { encodeRespCommand, withClient } from '../../cluster/respLoad.js';
@@ -157,10 +156,7 @@ export function interruptionsOf({
 }
 
 /** Formats both systems side by side. etcd's column may be empty. */
-export function interruptionLines(
-  raftchart: Interruptions,
-  etcd: Interruptions | undefined,
-): string[] {
+export function interruptionLines(raftchart: Interruptions, etcd?: Interruptions): string[] {
   const rows = titles.map(([kind, title]) => [
     title,
     ...[raftchart, etcd].map((system) => system?.[kind].toFixed(0) ?? '-'),

@@ -1,5 +1,4 @@
 /** The kill test's cases: adverse conditions under which leaders are killed, by name. */
-
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';

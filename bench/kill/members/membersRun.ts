@@ -1,5 +1,4 @@
 /** Scenario that changes the membership repeatedly under load, first without, then with kills. */
-
 import { mkdirSync } from 'node:fs';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { serverIndexOf, withCluster } from '../../harness/processCluster.js';

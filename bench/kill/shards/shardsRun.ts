@@ -1,5 +1,4 @@
 /** Scenario that keeps moving slots between groups, under load and while processes are killed. */
-
 import { mkdirSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import { sleep, waitFor } from '../../../cli/polling.js';

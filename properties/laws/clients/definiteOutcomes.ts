@@ -51,10 +51,7 @@ class DefiniteOutcomesWatch implements Watch {
     else if (outcome === 'done') {
       this.sometimes['a command was done']++;
       const indexes = names.map((name) => this.#applied.get(commandKey(name)));
-      if (
-        indexes.some((appliedAt) => appliedAt !== undefined && appliedAt === (index ?? appliedAt))
-      )
-        return undefined;
+      if (indexes.some((at) => at !== undefined && at === (index ?? at))) return undefined;
       return `client ${client} got done for entry ${index}, where its command was not applied`;
     } else {
       this.sometimes['a command was not done']++;

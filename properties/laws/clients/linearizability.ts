@@ -23,7 +23,11 @@ export function linearizability<S, I, O>(
 ): readonly Law[] {
   const verdicts = new WeakMap<readonly Operation[], Verdict>();
   const verdictOf = (history: readonly Operation[]): Verdict => {
-    const verdict = verdicts.get(history) ?? check(history, model, limits);
+    const cached = verdicts.get(history);
+    if (cached !== undefined) return cached;
+    // A query without a response has no result and no effect, so it can be dropped.
+    const relevant = history.filter((item) => item.kind === 'command' || isDone(item));
+    const verdict = checkLinearizable(relevant as readonly Operation<I, O>[], model, limits);
     verdicts.set(history, verdict);
     return verdict;
   };
@@ -72,16 +76,6 @@ function decidable(verdictOf: VerdictOf): Law {
       },
     }),
   };
-}
-
-function check<S, I, O>(
-  history: readonly Operation[],
-  model: Model<S, I | undefined, O>,
-  limits: Limits,
-): Verdict {
-  // A query without a response has no result and no effect, so it can be dropped.
-  const relevant = history.filter((operation) => operation.kind === 'command' || isDone(operation));
-  return checkLinearizable(relevant as readonly Operation<I, O>[], model, limits);
 }
 
 function isDone({ outcome, returned }: Operation): boolean {

@@ -91,10 +91,8 @@ function actualOutcome(outcome: Applied['outcome']): CommandOutcome {
   }
 }
 
-function expectedOutcome(
-  session: Session,
-  { firstUnacknowledged, sequence, index }: Entry,
-): CommandOutcome {
+function expectedOutcome(session: Session, entry: Entry): CommandOutcome {
+  const { firstUnacknowledged, sequence, index } = entry;
   const windowStart = Math.max(session.firstUnacknowledged, firstUnacknowledged);
   if (sequence < windowStart) return 'unknown';
   if (sequence >= windowStart + requestsInFlightMax) return 'notDone';

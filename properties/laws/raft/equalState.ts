@@ -52,8 +52,6 @@ class EqualStateWatch implements Watch {
 
 /** Whether two outcomes are equal, with a fast path for primitive results. */
 function isSameOutcome(a: Outcome, b: Outcome): boolean {
-  if (a.type === 'done' && b.type === 'done' && a.value === b.value) {
-    return a.index === b.index;
-  }
+  if (a.type === 'done' && b.type === 'done' && a.value === b.value) return a.index === b.index;
   return JSON.stringify(a) === JSON.stringify(b);
 }

@@ -258,10 +258,8 @@ class FitLeadersWatch implements Watch {
 }
 
 /** Whether another voter has responded within the minimum election timeout. */
-function hasResponsiveVoter(
-  { id, configuration, leadership, settings }: ServerContext,
-  atMs: number,
-) {
+function hasResponsiveVoter(context: ServerContext, atMs: number): boolean {
+  const { id, configuration, leadership, settings } = context;
   return configuration.voters.flat().some((voter) => {
     const contactMs = leadership!.progress[voter]?.contactMs ?? Number.NEGATIVE_INFINITY;
     return voter !== id && atMs - contactMs < settings.electionTimeoutMinMs;

@@ -166,14 +166,10 @@ class ConfirmedReadsWatch implements Watch {
 }
 
 /** Whether a majority of each voter set has acknowledged a message sent at `sinceMs` or later. */
-function hasQuorumSince(
-  { acknowledgedSentMs }: LeaderTerm,
-  { id, configuration }: ServerContext,
-  sinceMs: number,
-) {
+function hasQuorumSince(leader: LeaderTerm, { id, configuration }: ServerContext, sinceMs: number) {
   return configuration.voters.every((voters) => {
     const acknowledging = voters.filter(
-      (voter) => voter === id || (acknowledgedSentMs.get(voter) ?? -1) >= sinceMs,
+      (voter) => voter === id || (leader.acknowledgedSentMs.get(voter) ?? -1) >= sinceMs,
     );
     return acknowledging.length > voters.length / 2;
   });

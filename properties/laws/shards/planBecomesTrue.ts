@@ -1,5 +1,4 @@
 /** Convergence: once the faults are over, no group keeps shards that its plan assigns elsewhere. */
-
 import { clipRanges } from '../../../services/shardable/shardRanges.js';
 import type { ShardedStateMachine } from '../../../services/shards/sharded.js';
 import type { ShardStatus } from '../../../services/shards/shardStatus.js';

@@ -44,10 +44,8 @@ class AllOrNothing implements GroupsWatch {
   }
 
   isWaiting(): boolean {
-    const isLocked = [...this.#groups.values()].some(
-      ({ machine }) => this.#view.heldIn(machine) > 0,
-    );
-    return isLocked || this.#view.isWaiting();
+    const states = [...this.#groups.values()];
+    return states.some(({ machine }) => this.#view.heldIn(machine) > 0) || this.#view.isWaiting();
   }
 
   allLeftAlone(): string | undefined {

@@ -1,5 +1,4 @@
 /** Clients of the cluster that holds the plan: a standalone controller, or the first group. */
-
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
@@ -111,7 +110,6 @@ export class LabController {
   }
 }
 
-
 /** A group that does not respond within this time, in ms, counts as not converged. */
 const statusTimeoutMs = 500;
 const pollMs = 20;
@@ -194,4 +192,3 @@ export class LabPlan {
     assertThat(number > before, `configuration ${number} follows ${before}`);
   }
 }
-

@@ -3,7 +3,6 @@
  * and a controller that holds the plan, all on one virtual clock. The first group initially owns
  * all shards.
  */
-
 import type { MakeStateMachine, StateMachine } from '../../../actors/applying/stateMachine.js';
 import { bytesCodec, shardableKvStateMachine } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
@@ -35,11 +34,7 @@ import {
 const pollMs = 50;
 
 /** Sends each new configuration to every group. A group that is down receives it on return. */
-function* broadcastPlans(
-  lab: LabTime,
-  controller: LabController,
-  groups: readonly LabClient[],
-): Task {
+function* broadcastPlans(lab: LabTime, controller: LabController, groups: LabClient[]): Task {
   for (let lastNumber = 0; ; yield pollMs) {
     const configuration = yield* controller.query();
     if (configuration.number === lastNumber) continue;
