@@ -3,7 +3,7 @@
  * Measures a snapshot under write load, and how an empty server catches up from compacted logs:
  * undisturbed, suspended during the installation, and killed during it.
  */
-import { cpSync } from 'node:fs';
+import { cpSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
@@ -266,7 +266,8 @@ export class JoinTrial {
 function withCopiedFolder(server: MonitoredServer, name: string): MonitoredServer {
   const { folder, id } = server.options;
   const copy = join(dirname(dirname(folder)), name, id);
-  cpSync(folder, copy, { recursive: true });
+  // A killed server leaves its lock behind, and a socket cannot be copied.
+  cpSync(folder, copy, { recursive: true, filter: (path) => !statSync(path).isSocket() });
   const unlimited = Number.MAX_SAFE_INTEGER;
   const settings = { snapshotAfterBytes: unlimited, snapshotAfterEntries: unlimited };
   return server.withFolder(copy, settings);
