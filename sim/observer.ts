@@ -19,7 +19,6 @@ interface EventSource {
 /** State machine digests are compared at every index that is a multiple of this. */
 const stateCheckInterval = 16;
 
-/** An invariant and its checker for this run. */
 interface LawChecker {
   readonly law: Law;
   readonly watch: Watch;
@@ -45,9 +44,7 @@ export class Observer {
   /** The checkers with a `step` or `applied` hook, filtered once because these are the hot path. */
   readonly #stepCheckers: readonly LawChecker[];
   readonly #applyCheckers: readonly LawChecker[];
-  /** Whether any checker has a `stateSeen` hook. */
   readonly #checksStates: boolean;
-  /** Whether any checker has a `folderCopied` hook. */
   readonly #checksFolders: boolean;
   readonly #tracer: Tracer;
   readonly #digest = new Digest();
@@ -72,7 +69,6 @@ export class Observer {
     return this.#digest.toString();
   }
 
-  /** The coverage counters of all invariants. */
   get sometimes(): Record<string, number> {
     return Object.assign({}, ...this.#checkers.map(({ watch }) => watch.sometimes));
   }
@@ -107,7 +103,6 @@ export class Observer {
     this.ask(server, (watch) => watch.executed?.(server.id, index, term));
   }
 
-  /** Reports a client event. */
   client(event: ObservedClientEvent): void {
     const { client: number } = event;
     this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(event));
@@ -163,7 +158,6 @@ export class Observer {
     }
   }
 
-  /** Records a violation for a server that stopped by itself or failed to start. */
   failed(server: EventSource, error: Error): void {
     if (!(error instanceof InvariantBroken))
       return this.#recordViolation(recoveryLaw, server, error.message);
@@ -171,7 +165,6 @@ export class Observer {
     this.#recordViolation(assertedLaw, server, error.message);
   }
 
-  /** Records a violation for a server that sent a message which cannot be decoded. */
   unreadable(server: EventSource, reason: string): void {
     this.#recordViolation(readableMessagesLaw, server, reason);
   }

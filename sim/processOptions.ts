@@ -30,7 +30,6 @@ export const requestTimeoutMs = 1_000;
 /** Long-poll time of watch requests, shorter than in production because runs are short. */
 export const watchOptions = { holdMs: 400 };
 
-/** The parts of a host that its processes use. */
 export interface HostResources {
   readonly number: number;
   readonly id: ServerId;

@@ -21,7 +21,6 @@ const uncommittedMax = 8;
 /** Upper bound of every client timeout, in virtual ms. */
 const settleTimeoutMs = 2_000;
 
-/** The parts of a simulation that the quiet period uses. */
 export interface QuietRun<C, R> {
   readonly nowMs: number;
   readonly isBroken: boolean;
@@ -104,7 +103,6 @@ function highestCommit(hosts: readonly Host<any, any>[]): number {
   return Math.max(...hosts.map(({ actor }) => actor?.snapshot?.context.commitIndex ?? 0));
 }
 
-/** Whether the leader's configuration is joint. */
 function isJoint(hosts: readonly Host<any, any>[]): boolean {
   const context = leaderOf(hosts)?.actor?.snapshot?.context;
   return context !== undefined && changeState(context.configuration) === 'joint';

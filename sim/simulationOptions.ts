@@ -35,7 +35,6 @@ export interface Intervention<S> {
   readonly apply: (simulation: S) => void;
 }
 
-/** The parts of a simulation other than its servers. */
 export interface SimulationInternals {
   readonly clock: VirtualClock;
   readonly weather: ActiveFaults;

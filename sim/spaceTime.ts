@@ -134,7 +134,6 @@ class Drawing {
   }
 }
 
-/** Describes what a step changed. */
 function describeChanges(before: StepEvent | undefined, after: StepEvent): string[] {
   const changes: string[] = [];
   const { role, term, votedFor, lastIndex, commitIndex } = after;
@@ -153,7 +152,6 @@ function describeChanges(before: StepEvent | undefined, after: StepEvent): strin
   return changes;
 }
 
-/** Formats a fault, for example as `delay percent 30 maxMs 40`. */
 function describeFault({ kind, ...rest }: Fault): string {
   const parts = Object.entries(rest).map(([name, value]) => `${name} ${JSON.stringify(value)}`);
   return [kind, ...parts].join(' ').replaceAll('"', '');

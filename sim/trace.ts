@@ -2,7 +2,6 @@
 import type { ServerId } from '../machines/entry.js';
 import type { Fault } from './faults/fault.js';
 
-/** The fields that all trace events share. */
 interface TraceEventBase {
   /** Sequence number, starting at 1. */
   readonly number: number;

@@ -7,7 +7,6 @@ import type { Operation } from './run.js';
 import type { VirtualClock } from './time/virtualClock.js';
 import type { GuardAnswer, TraceEvent } from './trace.js';
 
-/** A trace event without the fields that the tracer fills in. */
 type EventFields<E> = E extends TraceEvent ? Omit<E, 'number' | 'cause' | 'at'> : never;
 
 export class Tracer {

@@ -37,7 +37,6 @@ export interface AppliedSize {
 
 export interface ApplierOptions {
   readonly stateMachine: BytesStateMachine;
-  /** Encodes a result of the state machine, to cache it in the session table. */
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly onApplied: (entry: Entry, outcome: EntryOutcome) => void;
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
@@ -53,7 +52,6 @@ export class Applier {
   #lastApplied: LogBase = logStart;
   #configuration: Configuration = noConfiguration;
   #sessions: SessionTable;
-  /** Entries and bytes applied since the last stored snapshot. */
   #entriesSinceSnapshot = 0;
   #bytesSinceSnapshot = 0;
   /** Set while replaying the log recovered at startup, which ends with `last`. */
@@ -69,7 +67,6 @@ export class Applier {
     return this.#lastApplied.index;
   }
 
-  /** The term of the last applied entry. */
   get lastAppliedTerm(): number {
     return this.#lastApplied.term;
   }
@@ -79,12 +76,10 @@ export class Applier {
     return this.#lastApplied.stampMs;
   }
 
-  /** The number of open sessions. */
   get sessions(): number {
     return this.#sessions.size;
   }
 
-  /** The amount of log applied since the last stored snapshot. */
   get appliedSinceSnapshot(): AppliedSize {
     return { entries: this.#entriesSinceSnapshot, bytes: this.#bytesSinceSnapshot };
   }
@@ -230,15 +225,11 @@ export class Applier {
   }
 }
 
-/** Returns the message of a thrown value. */
 export function errorMessageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }
 
-/**
- * The view of an entry that the state machine receives. Its random numbers depend only on index and
- * term, so they are the same on every server.
- */
+/** An entry as the state machine sees it. Its random numbers depend only on index and term. */
 class EntryView implements AppliedEntry {
   readonly index: number;
   readonly term: number;

@@ -1,9 +1,6 @@
 /** Deep copy of plain data. */
 
-/**
- * Recursively copies plain objects, arrays, maps and sets. Functions and class instances are shared
- * with the original.
- */
+/** Deeply copies plain objects, arrays, maps and sets. Functions and instances are shared. */
 export function deepCopy<T>(value: T): T {
   return copyValue(value, new Map()) as T;
 }

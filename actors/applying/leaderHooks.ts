@@ -1,6 +1,4 @@
-/**
- * Runs a state machine's leader-only hooks: `elected`, `lead` and the cleanup that `lead` returns.
- */
+/** Runs a state machine's leader-only hooks: `elected`, `lead` and the cleanup of `lead`. */
 import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
@@ -32,10 +30,7 @@ export class LeaderHooks {
     if (command !== undefined) propose(proposal('command', command), () => {});
   }
 
-  /**
-   * Calls `lead`, once per term. The leader must have applied an entry of its own term, and with it
-   * all earlier committed entries.
-   */
+  /** Calls `lead` once per term. The leader must have applied an entry of its own term first. */
   startLeading(term: number): void {
     const { stateMachine, clock, level } = this.#options;
     if (this.#isLeading || stateMachine.lead === undefined) return;
@@ -48,7 +43,6 @@ export class LeaderHooks {
     });
   }
 
-  /** Runs the cleanup when the server loses leadership or stops. Idempotent. */
   stopLeading(): void {
     this.#isLeading = false;
     const cleanup = this.#cleanup;

@@ -42,7 +42,6 @@ export const sessionLimits: SessionLimits = {
 /** Approximate memory use of a cached result, excluding its payload. */
 export const resultOverheadBytes = 128;
 
-/** The cached result of a command. */
 export interface CachedResult {
   /** Index of the entry that was applied. */
   readonly index: number;
@@ -52,7 +51,6 @@ export interface CachedResult {
   readonly bytes: Uint8Array;
 }
 
-/** An immutable session, as stored in a snapshot. */
 export interface SessionSnapshot {
   /** Index of its openSession entry. */
   readonly id: number;
@@ -65,9 +63,7 @@ export interface SessionSnapshot {
 
 /** How to handle a session's command. Only a `fresh` command is applied. */
 export type DedupDecision =
-  /** A new command: apply it, then cache its result. */
   | { readonly type: 'fresh' }
-  /** A duplicate: return the cached result. */
   | { readonly type: 'answered'; readonly answer: CachedResult }
   /** The session does not exist, so it is unknown whether the command was applied earlier. */
   | { readonly type: 'expired' }
@@ -109,17 +105,14 @@ export class SessionTable {
     }
   }
 
-  /** The number of open sessions. */
   get size(): number {
     return this.#sessions.size;
   }
 
-  /** Total size of all cached results, in bytes. */
   get answerBytes(): number {
     return this.#resultBytes;
   }
 
-  /** Applies an openSession entry: the session's id is the entry's index. */
   open({ index, stampMs }: Pick<Entry, 'index' | 'stampMs'>): void {
     this.#expire(stampMs);
     this.#sessions.set(index, {

@@ -1,7 +1,4 @@
-/**
- * The interface of the replicated state machine, which applies committed commands in log order
- * (§2), and the codec that serializes its commands.
- */
+/** The replicated state machine, which applies committed commands in order (§2), and its codec. */
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures } from '../failures.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';

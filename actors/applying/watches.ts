@@ -31,7 +31,6 @@ export interface WatchesOptions {
   readonly stateMachine: Pick<BytesStateMachine, 'query' | 'watch'>;
   readonly clock: Clock;
   readonly lastApplied: () => number;
-  /** Encodes a result of the state machine. */
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly limits?: Partial<WatchLimits> | undefined;
 }
@@ -58,7 +57,6 @@ export class Watches {
     this.#limits = { ...watchLimits, ...options.limits };
   }
 
-  /** The number of pending watches. */
   get size(): number {
     return this.#pending.size;
   }
@@ -84,7 +82,6 @@ export class Watches {
     return () => this.#finish(id);
   }
 
-  /** Rejects all pending and future watches as `notDone`. */
   stop(): void {
     this.#isStopped = true;
     for (const id of this.#pending.keys()) this.#finish(id, stoppedResponse);

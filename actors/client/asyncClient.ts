@@ -1,7 +1,4 @@
-/**
- * The typed, promise-based client. It adds encoding and AbortSignal support to `SessionClient`; all
- * layers below it use callbacks.
- */
+/** The typed, promise-based client: adds encoding and AbortSignal support to `SessionClient`. */
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { CallFailureCause, CallOutcome } from '../../machines/client/clientContext.js';
 import { type Codec, jsonCodec } from '../applying/stateMachine.js';
@@ -28,7 +25,6 @@ export interface AsyncClientOptions extends SessionClientOptions {
   readonly commandBytesMax?: number | undefined;
 }
 
-/** The promise and abort signal of a pending call. */
 interface PendingCall {
   readonly signal: AbortSignal | undefined;
   readonly resolve: (result: never) => void;

@@ -1,7 +1,4 @@
-/**
- * The byte-level, callback-based client. It runs the client statechart
- * (`machines/client/client.ts`) with a clock and a `RequestPort`.
- */
+/** The byte-level, callback-based client: runs the client statechart with a clock and a port. */
 
 import type { clientMachine } from '../../machines/client/client.js';
 import type {
@@ -75,10 +72,7 @@ export class SessionClient {
     this.#dispatch({ type: 'abort', number: requestId, atMs: this.#nowMs() });
   }
 
-  /**
-   * Fails all requests and closes the session, if any. Calls `done` within `patienceMs`.
-   * Idempotent.
-   */
+  /** Fails all requests and closes the session. Calls `done` within `patienceMs`. Idempotent. */
   stop(done: () => void): void {
     if (this.#isStopped) return done();
     this.#stopCallbacks?.push(done);

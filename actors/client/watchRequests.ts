@@ -1,7 +1,4 @@
-/**
- * Client side of watches. Each watch is retried until some server responds. Watches are idempotent,
- * and need neither a leader nor a session.
- */
+/** Client side of watches, which are idempotent and retried, and need no leader or session. */
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
@@ -30,10 +27,7 @@ export class WatchRequests {
     this.#clock = clock;
   }
 
-  /**
-   * Starts a watch and returns a cancel function. Unless cancelled, calls `done` once: with the
-   * state machine's result, or when the client stops.
-   */
+  /** Starts a watch and returns a cancel function. Unless cancelled, calls `done` exactly once. */
   add(bytes: Uint8Array, done: OutcomeCallback): Cancel {
     const watch: PendingWatch = { bytes, done, backoffMs: retryMinMs, cancelRetry: undefined };
     if (this.#isStopped) {

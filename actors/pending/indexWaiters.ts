@@ -18,14 +18,12 @@ export class IndexWaiters {
     return () => this.#waiters.delete(waiter);
   }
 
-  /** Completes the waits for indexes up to `lastApplied`. */
   advanceTo(lastApplied: number): void {
     if (this.#waiters.size === 0) return;
     const reached = [...this.#waiters].filter(({ index }) => index <= lastApplied);
     for (const waiter of reached) if (this.#waiters.delete(waiter)) waiter.done(undefined);
   }
 
-  /** Fails all waits. */
   rejectAll(reason: string): void {
     const waiters = [...this.#waiters];
     this.#waiters.clear();

@@ -31,7 +31,6 @@ export class LeaderReads {
     this.#options = options;
   }
 
-  /** Serves the confirmed reads whose read index is at most `lastApplied`. */
   serveReady(lastApplied: number): void {
     const ready = this.queue.takeReady(lastApplied);
     if (ready.length === 0) return;
@@ -71,7 +70,6 @@ export class LeaderReads {
     this.#cancelTick();
   }
 
-  /** Fails all reads because the server is stopping. */
   stop(reason: string): void {
     this.#cancelTick();
     this.queue.rejectPending(reason);

@@ -39,7 +39,6 @@ export class PendingProposals {
     this.#cancelTimer ??= this.#clock.schedule(this.#timeoutMs, () => this.#expire());
   }
 
-  /** The number of pending proposals. */
   get size(): number {
     return this.#byIndex.all().flatMap(oldestFirst).length;
   }
@@ -55,9 +54,7 @@ export class PendingProposals {
     }
   }
 
-  /**
-   * Settles the proposals up to `index` as `unknown`, because a snapshot replaced their entries.
-   */
+  /** Settles the proposals up to `index` as `unknown`: a snapshot replaced their entries. */
   onSnapshotInstalled(index: number): void {
     const covered = this.#removeWhere((pending) => pending.index <= index);
     for (const { settle } of covered) settle(unknown('a snapshot took its place in the log'));
@@ -70,7 +67,6 @@ export class PendingProposals {
     for (const { settle } of this.#removeWhere(() => true)) settle(unknown(reason));
   }
 
-  /** Settles the proposals that have timed out, and schedules the next check. */
   #expire(): void {
     const nowMs = this.#clock.monotonicMs();
     const expired = this.#removeWhere(({ deadlineMs }) => deadlineMs <= nowMs);
@@ -81,7 +77,6 @@ export class PendingProposals {
     for (const { settle } of expired) settle(unknown(`no answer within ${this.#timeoutMs} ms`));
   }
 
-  /** Removes and returns the proposals that match a predicate. */
   #removeWhere(matches: (pending: PendingProposal) => boolean): PendingProposal[] {
     const removed: PendingProposal[] = [];
     for (const latest of this.#byIndex.all()) {
@@ -98,7 +93,6 @@ export class PendingProposals {
   }
 }
 
-/** Returns the proposals at one index, oldest first. */
 function oldestFirst(latest: PendingProposal): PendingProposal[] {
   const chain: PendingProposal[] = [];
   for (

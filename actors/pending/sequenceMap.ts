@@ -19,11 +19,8 @@ export class SequenceMap<T extends object> {
   /** The ring holds keys from `#first` up to, but excluding, `#end`. */
   #first = 0;
   #end = 0;
-  /** The number of occupied slots. */
   #count = 0;
-  /**
-   * Entries with keys below `#first`, moved out so that a long-lived one does not grow the ring.
-   */
+  /** Entries below `#first`, moved out so that a long-lived one does not grow the ring. */
   #stragglers = new ChurnMap<number, T>();
 
   get size(): number {
@@ -35,7 +32,6 @@ export class SequenceMap<T extends object> {
     return key < this.#end ? this.#slots[key & (this.#slots.length - 1)] : undefined;
   }
 
-  /** Inserts or replaces the value for a key. */
   set(key: number, value: T): void {
     const canRebase = this.#count === 0 && (key >= this.#first || this.#stragglers.size === 0);
     if (canRebase) this.#first = this.#end = key;
@@ -46,7 +42,6 @@ export class SequenceMap<T extends object> {
     this.#slots[slot] = value;
   }
 
-  /** Removes and returns the value for a key, if there is one. */
   take(key: number): T | undefined {
     const value = this.get(key);
     if (value === undefined) return undefined;
@@ -66,7 +61,6 @@ export class SequenceMap<T extends object> {
     return values;
   }
 
-  /** Removes and returns all values in key order. */
   takeAll(): T[] {
     const values = this.all();
     this.#slots = emptySlots(slotsMin);

@@ -26,7 +26,6 @@ export class ForwardedResults {
   /** The subscription to applied entries, held only while results are awaited. */
   #subscription: Subscription | undefined;
 
-  /** `encodeValue` encodes a result of the state machine. */
   constructor(actor: ServerActor, encodeValue: (value: unknown) => Uint8Array) {
     this.#actor = actor;
     this.#encodeValue = encodeValue;
@@ -41,7 +40,6 @@ export class ForwardedResults {
     return { kind, sessionId, sequence: tag, firstUnacknowledged, bytes };
   }
 
-  /** Stops capturing results for a tag. */
   forget(tag: number): void {
     this.#awaited.take(tag);
   }

@@ -14,7 +14,6 @@ import type { ForwardAnswer, Forwarded, ForwardRequest } from '../transport/tran
 export interface QueryEvaluatorOptions {
   readonly actor: ServerActor;
   readonly clock: Clock;
-  /** Encodes a result of the state machine. */
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
@@ -45,7 +44,6 @@ export class QueryEvaluator {
     this.#slices = new TimeSlicer(options.clock);
   }
 
-  /** Fails the remaining queries as `notDone`. */
   stop(): void {
     this.#isStopped = true;
     this.#slices.flush();
@@ -111,7 +109,6 @@ export function withResultLimit({ kind, bytes }: ForwardRequest): ForwardRequest
   };
 }
 
-/** The server to wait for, and the deadline on its monotonic clock. */
 export interface ApplyWaitOptions {
   readonly actor: ServerActor;
   readonly clock: Clock;

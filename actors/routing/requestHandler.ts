@@ -24,10 +24,8 @@ export interface RequestHandlerOptions {
   readonly actor: ServerActor;
   readonly transport: Transport;
   readonly clock: Clock;
-  /** Encodes a result of the state machine. */
   readonly encodeValue: (value: unknown) => Uint8Array;
   readonly watches?: Partial<WatchLimits> | undefined;
-  /** Evaluates queries once they are confirmed. */
   readonly queries: QueryEvaluator;
 }
 
@@ -59,10 +57,7 @@ export class RequestHandler {
     else this.#propose(kind, request, respond);
   }
 
-  /**
-   * Serves a request from a peer or client. A request addressed to another term is rejected,
-   * because accepting it could reorder the sender's requests.
-   */
+  /** Serves a request. Rejects one for another term, which could reorder the sender's requests. */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
     if (needsNoLeader(forwarded)) return this.#serveLongPoll(forwarded);

@@ -36,13 +36,11 @@ interface RoutedRequest {
   readonly done: (response: ForwardAnswer) => void;
   readonly whenRoom: Backpressure;
   readonly deadlineMs: number;
-  /** The reason for the latest rejection. */
   lastRejection?: string;
 }
 
 const noBackpressure: Backpressure = (run) => run();
 
-/** The route to one leader in one term. */
 interface Route {
   readonly leaderId: ServerId;
   readonly term: number;
@@ -155,10 +153,7 @@ export class Router {
     if (this.#isStopped) this.#rejectQueued();
   }
 
-  /**
-   * Sends the queue if a leader is known and the previous route has drained. Returns whether to run
-   * again.
-   */
+  /** Sends the queue if a leader is known and the old route has drained. True means run again. */
   #sendQueued(): boolean {
     if (this.#route?.isDraining && this.#route.inFlight.size === 0) this.#dropRoute(this.#route);
     this.#route ??= this.#findRoute();
@@ -182,7 +177,6 @@ export class Router {
     this.#route = undefined;
   }
 
-  /** Returns a route's rejected requests to the queue, in their original order. */
   #requeueRejected({ rejected: refused }: Route): void {
     if (refused.length === 0) return;
     this.#queue = [...refused.splice(0), ...this.#queue].sort((a, b) => a.id - b.id);
@@ -262,7 +256,6 @@ export class Router {
     return request.deadlineMs <= this.#options.clock.monotonicMs();
   }
 
-  /** Fails the requests that have timed out, and schedules the next sweep. */
   #sweep(): void {
     const route = this.#route;
     if (route !== undefined) this.#requeueRejected(route);

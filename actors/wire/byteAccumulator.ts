@@ -19,17 +19,13 @@ export class ByteAccumulator {
   /** Small chunks that follow `#chunks`, copied together. */
   #smallChunks: ByteWriter | undefined;
   #length = 0;
-  /** The final buffer, once it has been allocated. */
   #target: Uint8Array | undefined;
 
   get length(): number {
     return this.#length;
   }
 
-  /**
-   * Adds a chunk, which must not be modified afterwards. `expectedBytes` is a hint for the total
-   * length, and may be wrong in either direction.
-   */
+  /** Adds a chunk, which must not change later. `expectedBytes` is only a hint for the total. */
   add(chunk: Uint8Array, expectedBytes = 0): void {
     const offset = this.#length;
     this.#length += chunk.length;

@@ -6,9 +6,7 @@
  */
 export type ByteParser<T> = Generator<number, T, Uint8Array>;
 
-/**
- * Drives one parser. Errors of the parser propagate from `push`, which must not be called again.
- */
+/** Drives one parser. Its errors propagate from `push`, which must not be called again. */
 export class ByteFeed<T> {
   readonly #parser: ByteParser<T>;
   #parserStep: IteratorResult<number, T>;

@@ -19,7 +19,6 @@ const encoder = new TextEncoder();
 const decoderOptions = { fatal: true, ignoreBOM: true };
 const decoder = new TextDecoder('utf-8', decoderOptions);
 
-/** A growable, reusable output buffer. */
 export class ByteWriter {
   #bytes: Uint8Array;
   /** A view of `#bytes`. One `setUint32` takes two thirds of the time of four byte stores. */
@@ -28,7 +27,6 @@ export class ByteWriter {
   /** Number of consecutive uses that wrote at most `keepBytesMax`. */
   #smallUses = 0;
 
-  /** `capacity` is the initial buffer size, in bytes. */
   constructor(capacity = 1024) {
     this.#bytes = new Uint8Array(capacity);
     this.#view = new DataView(this.#bytes.buffer);
@@ -47,7 +45,6 @@ export class ByteWriter {
     this.#setBuffer(new Uint8Array(keepBytesMax));
   }
 
-  /** Truncates the written data to `length` bytes. */
   truncate(length: number): void {
     this.#length = length;
   }
@@ -74,9 +71,7 @@ export class ByteWriter {
     this.#view.setUint32(offset, value, true);
   }
 
-  /**
-   * Throws a RangeError unless `value` is a non-negative safe integer, to avoid silent rounding.
-   */
+  /** Throws a RangeError, instead of rounding, unless `value` is a non-negative safe integer. */
   u53(value: number): void {
     if (!Number.isSafeInteger(value) || value < 0)
       throw new RangeError(`${value} is not an integer from 0 to 2^53 - 1`);
@@ -85,7 +80,6 @@ export class ByteWriter {
     this.#view.setUint32(start + 4, value / twoTo32, true);
   }
 
-  /** Writes `value` without a length prefix. */
   bytes(value: Uint8Array): void {
     const { length } = value;
     const start = this.#advance(length);
@@ -94,7 +88,6 @@ export class ByteWriter {
     else for (let i = 0; i < length; i++) target[start + i] = value[i]!;
   }
 
-  /** Inserts `value` at `offset`, shifting the later bytes. */
   insert(offset: number, value: Uint8Array): void {
     const end = this.#length;
     this.#advance(value.length);
@@ -162,7 +155,6 @@ export class ByteReader {
     return this.#offset;
   }
 
-  /** Number of unread bytes. */
   get remaining(): number {
     return this.#end - this.#offset;
   }

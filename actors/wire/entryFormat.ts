@@ -21,7 +21,6 @@ const kindCodes = Object.fromEntries(entryKinds.map((kind, code) => [kind, code]
   number
 >;
 
-/** Appends one entry. */
 export function writeEntry(writer: ByteWriter, entry: Entry): void {
   writeEntryHeader(writer, entry);
   writer.bytes(entry.bytes);

@@ -8,7 +8,6 @@
 import { type ByteWriter, loadU32 } from './bytes.js';
 import { WireError } from './wireError.js';
 
-/** Size of a frame header. */
 export const frameHeaderBytes = 4;
 
 /** Maximum size of a frame body, in bytes. Longer messages are fragmented. */
@@ -24,7 +23,6 @@ export const frameParts = [
   'lastFragment', // the final fragment
 ] as const;
 
-/** One of {@link frameParts}. */
 export type FramePart = (typeof frameParts)[number];
 
 /** Receives a frame body. A partially received fragment is delivered as a smaller fragment. */
@@ -55,7 +53,6 @@ export function encodeFrameHeader(bodyBytes: number, part: FramePart): number {
   return bodyBytes + frameParts.indexOf(part) * 2 ** lengthBits;
 }
 
-/** Splits a stream of chunks into frames. */
 export class FrameReader {
   /** Maximum accepted body size, in bytes. A change applies from the next frame on. */
   bodyBytesMax: number;

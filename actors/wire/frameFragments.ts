@@ -30,7 +30,6 @@ export class MemoryBudget {
   }
 }
 
-/** Reassembles the fragments of one message at a time. */
 export class FragmentAssembler {
   readonly #messageBytesMax: number;
   readonly #budget: MemoryBudget | undefined;
@@ -39,7 +38,6 @@ export class FragmentAssembler {
   readonly #prefix = new Uint8Array(entryMessageBytesMin);
   #predictedBytes = 0;
 
-  /** `messageBytesMax` is the maximum accepted message size. */
   constructor(messageBytesMax: number, budget?: MemoryBudget) {
     this.#messageBytesMax = messageBytesMax;
     this.#budget = budget;

@@ -41,7 +41,6 @@ export class FrameQueue {
     return this.#items.length === 0 && this.#tail.length === 0;
   }
 
-  /** Total size of the queued data. */
   get bytes(): number {
     return this.#bytes + this.#tail.length;
   }
@@ -73,12 +72,10 @@ export class FrameQueue {
     return bodyBytes;
   }
 
-  /** Body size of the frame being written. */
   get frameBytes(): number {
     return this.#tail.length - this.#frameStart - frameHeaderBytes;
   }
 
-  /** Discards the frame being written. */
   dropFrame(): void {
     this.#tail.truncate(this.#frameStart);
   }
@@ -129,7 +126,6 @@ export class FrameQueue {
     this.#bytes -= bytes;
   }
 
-  /** Moves the coalesced small frames into a queue item. */
   #flushTail(): void {
     const bytes = this.#tail.finish();
     if (bytes.length > 0) this.#tail = new ByteWriter();

@@ -1,6 +1,5 @@
 /** The error for malformed data from the network. The receiver reports it and disconnects. */
 
-/** Bytes that violate the wire protocol. The message describes the violation. */
 export class WireError extends Error {
   readonly code = 'RAFT_WIRE';
   constructor(message: string) {
@@ -18,9 +17,7 @@ export function withWireErrors<T>(read: () => T): T {
   }
 }
 
-/**
- * Converts a RangeError to a {@link WireError}. Other errors are bugs, and are returned unchanged.
- */
+/** Converts a RangeError to a {@link WireError}. Other errors are bugs, and pass unchanged. */
 export function asWireError(error: unknown): unknown {
   return error instanceof RangeError ? new WireError(error.message) : error;
 }

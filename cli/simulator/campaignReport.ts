@@ -7,7 +7,6 @@ import { countText } from '../terminal/countText.js';
 import { textTable } from '../terminal/textTable.js';
 import type { CampaignScope } from './campaignScope.js';
 
-/** The exit codes of the commands that check invariants. */
 export const verdictCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as const;
 
 /** The invariant name under which an undecided linearizability check is reported. */
@@ -40,7 +39,6 @@ export function campaignResult(
   return { ...counts, scope, wallMs: Math.round(wallMs), violations };
 }
 
-/** Converts a JSON result back to a campaign. */
 export function campaignOf({ violations, ...result }: CampaignResult): Campaign {
   const { wallMs: _, scope: __, ...counts } = result;
   const failures = violations.map(({ run, schedule, seed, ...violation }) => ({
@@ -57,7 +55,6 @@ export function runResult(seed: number, run: Run) {
   return { ok, seed, virtualMs, events, digest, violations, faults, sometimes, detected };
 }
 
-/** Summarizes one run. */
 export function runLines({ ok, virtualMs, events, digest, violations, detected }: Run): string[] {
   return [
     ...violations.slice(0, 1).flatMap(violationLines),
@@ -72,7 +69,6 @@ export function violationLines({ law, sentence, detail, at, server }: Violation)
   return [`${law}: ${sentence}`, `Broken at ${at} ms by ${server}: ${detail}`];
 }
 
-/** Formats the progress of a campaign in one line. */
 export function progressLine(campaign: Campaign, runs: number | undefined, wallMs: number): string {
   const { events, virtualMs, faults } = campaign;
   const fired = Object.values(faults).reduce((sum, count) => sum + count.fired, 0);
@@ -89,7 +85,6 @@ export function progressLine(campaign: Campaign, runs: number | undefined, wallM
   return parts.join(', ');
 }
 
-/** Formats the full report of a campaign. */
 export function campaignLines(campaign: Campaign, wallMs: number): string[] {
   const { faults, missed, broken } = campaign;
   const ineffective = neverMattered(faults);
@@ -114,7 +109,6 @@ export function campaignLines(campaign: Campaign, wallMs: number): string[] {
   ];
 }
 
-/** Formats a failure, the folder of its report, and the command that replays it. */
 export function failureLines({ violation, run }: Failure, folder: string | Error): string[] {
   if (folder instanceof Error) return [...violationLines(violation), `Found by run ${run}.`];
   return [
@@ -125,7 +119,6 @@ export function failureLines({ violation, run }: Failure, folder: string | Error
   ];
 }
 
-/** Returns the fault kinds that were injected but never had an effect. */
 export function neverMattered(faults: Readonly<Record<string, FaultCount>>): string[] {
   return Object.keys(faults).filter((kind) => faults[kind]!.mattered === 0);
 }
@@ -158,7 +151,6 @@ function coverageTable({ sometimes, missed }: Campaign): string[] {
   );
 }
 
-/** Formats a number with thousands separators. */
 function formatNumber(value: number, digits = 0): string {
   return value.toLocaleString('en-US', {
     minimumFractionDigits: digits,

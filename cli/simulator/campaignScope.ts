@@ -33,7 +33,6 @@ interface ScopeOptions extends Omit<CampaignScope, 'shard' | 'schedule'> {
   readonly shard?: CampaignShard;
 }
 
-/** Returns the scope for these options and the fixed schedule, if there is one. */
 export function scopeOf(
   options: ScopeOptions,
   schedule: Schedule<number> | undefined,

@@ -1,7 +1,4 @@
-/**
- * `raftchart check`: checks a recorded history of any system for linearizability or, with the model
- * `transactions`, strict serializability.
- */
+/** `raftchart check`: checks a recorded history for linearizability or strict serializability. */
 import process from 'node:process';
 import { oneLine } from '../../actors/oneLine.js';
 import { parseHistory } from '../../sim/format/historyFormat.js';
@@ -21,7 +18,6 @@ import { inputName, inputText, parseInput } from '../inputFile.js';
 import { countText } from '../terminal/countText.js';
 import { verdictCodes } from './campaignReport.js';
 
-/** Maximum length of a displayed transaction. */
 const transactionLengthMax = 100;
 
 /** Describes each kind of dependency between a transaction and the next one in the cycle. */
@@ -75,12 +71,10 @@ export interface CheckOptions {
   readonly states?: number;
 }
 
-/** Maximum size of a history file: 256 MiB. */
 const historyBytesMax = 256 * 1_024 * 1_024;
 
 /** The number of operations shown from the longest order, and from the stuck ones. */
 const operationsShownMax = 5;
-/** Maximum length of a displayed operation. */
 const lineLengthMax = 200;
 
 const models: Readonly<Record<Exclude<HistoryModel, 'transactions'>, Model<any, any, any>>> = {
@@ -120,7 +114,6 @@ function checkTransactionHistory(history: readonly Transaction[], { json }: Chec
   for (const line of lines) console.log(line);
 }
 
-/** Formats a verdict. `unit` is the word for a position in the file. */
 function verdictLines(verdict: Verdict, operations: readonly Operation[], unit: string): string[] {
   if (verdict.verdict === 'linearizable') {
     const unknownCount = operations.filter(

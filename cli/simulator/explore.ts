@@ -10,7 +10,6 @@ import { CliError } from '../cliError.js';
 import { inputText } from '../inputFile.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';
 
-/** Describes why a search without a violation ended. */
 const endReasons: Readonly<Record<Exploration['end'], string>> = {
   exhausted: 'the search is complete within its bounds',
   depth: 'stopped at the depth limit',
@@ -19,7 +18,6 @@ const endReasons: Readonly<Record<Exploration['end'], string>> = {
   broken: '',
 };
 
-/** Formats the verdict, followed by the statistics. */
 export function explorationLines(exploration: Exploration): string[] {
   return [
     ...verdictLines(exploration),
@@ -29,13 +27,11 @@ export function explorationLines(exploration: Exploration): string[] {
   ];
 }
 
-/** Returns the JSON result of an exploration. */
 export function explorationDocument(exploration: Exploration): object {
   const { milliseconds, ...rest } = exploration;
   return { ok: exploration.violation === undefined, ...rest, wallMs: Math.round(milliseconds) };
 }
 
-/** Formats the progress of a search. */
 function depthLine({ depth, states }: { depth: number; states: number }): string {
   return `depth ${depth}, ${formatCount(states)} states`;
 }
@@ -72,7 +68,6 @@ function coverageLines({ sometimes }: Exploration): string[] {
   return missed.length === 0 ? [] : [`It never happened that ${missed.join(', or that ')}.`];
 }
 
-/** Formats an integer with thousands separators. */
 function formatCount(count: number): string {
   return String(count).replaceAll(/\B(?=(\d{3})+$)/gu, ',');
 }

@@ -41,10 +41,7 @@ export async function merge(files: readonly string[], { json }: MergeOptions): P
     : verdictCodes.broken;
 }
 
-/**
- * Returns the scope of the whole campaign.
- * @throws Refusal unless the results are exactly the shards of one campaign, each once
- */
+/** Returns the whole campaign's scope. Throws a `Refusal` unless each shard occurs exactly once. */
 function combinedScope(
   files: readonly string[],
   results: readonly CampaignResult[],
@@ -76,14 +73,9 @@ function combinedScope(
   throw badInput(`shard ${missing}/${of} is missing: give the results of all ${of}`);
 }
 
-/** Returns the option in which two results differ, if any. */
 function differenceOf(first: CampaignResult, second: CampaignResult): string | undefined {
   const [firstOptions, secondOptions] = [first, second].map(
-    ({ seed, scope: { shard, ...rest } }) => ({
-      seed,
-      ...rest,
-      shards: shard.of,
-    }),
+    ({ seed, scope: { shard, ...rest } }) => ({ seed, ...rest, shards: shard.of }),
   );
   const names = ['seed', 'runs', 'servers', 'faults', 'schedule', 'shards'] as const;
   const name = names.find(

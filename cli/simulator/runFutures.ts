@@ -10,10 +10,7 @@ const forkPoints = 60;
 /** Interval between progress lines if stderr is not a terminal, in ms. */
 const progressIntervalMs = 10_000;
 
-/**
- * Runs `forkCount` forks from each of 60 points in time. Returns undefined if stopped early, since
- * partial results would be misleading.
- */
+/** Runs forks from 60 points in time. Returns undefined if stopped: partial results mislead. */
 export async function runFutures(
   { schedule, seed, run }: Film,
   forkCount: number,

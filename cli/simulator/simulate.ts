@@ -1,7 +1,4 @@
-/**
- * `raftchart simulate`: runs clusters under generated faults, checks the invariants at every step,
- * and reports a violation with a minimized schedule.
- */
+/** `raftchart simulate`: runs clusters under faults, and minimizes any schedule that fails. */
 import path from 'node:path';
 import process from 'node:process';
 import { oneLine } from '../../actors/oneLine.js';
@@ -90,7 +87,6 @@ export async function simulate(options: SimulateOptions): Promise<void> {
     : verdictCodes.broken;
 }
 
-/** Creates the campaign. Each step of the generator is one run. */
 function createCampaign(
   { runs, shard, servers, faults }: SimulateOptions,
   seed: number,
@@ -110,7 +106,6 @@ function createCampaign(
   });
 }
 
-/** Reads the file of `--schedule`, if given. */
 function scheduleOf({ schedule }: SimulateOptions): Schedule<number> | undefined {
   if (schedule === undefined) return undefined;
   const text = inputText(schedule);
@@ -146,10 +141,7 @@ async function runWithProgress(
   }
 }
 
-/**
- * Writes the report of a failure: schedule, trace, history, page and diagram. Returns the folder,
- * or the error that prevented writing it.
- */
+/** Writes a failure's report. Returns its folder, or the error that prevented writing it. */
 function writeFailure(
   { run, violation, case: testCase }: Failure,
   film: Film,

@@ -132,9 +132,6 @@ export const clientMachine = clientSetup.createMachine({
         wake: { guard: 'isCloseOverdue', target: 'stopped' },
       },
     },
-    stopped: {
-      entry: 'end',
-      on: { ask: { actions: 'refuseStopped' } },
-    },
+    stopped: { entry: 'end', on: { ask: { actions: 'refuseStopped' } } },
   },
 });

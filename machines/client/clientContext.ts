@@ -1,6 +1,5 @@
 /** Types of the client statechart: settings, context, events and effects. */
 
-/** The kinds of request that a client sends to the leader. */
 export type CallKind = 'command' | 'query' | 'openSession' | 'closeSession';
 
 /** A request as it is sent. The session fields are copied into the log entry. */
@@ -27,7 +26,6 @@ export type CallOutcome =
       readonly reason: string;
     };
 
-/** Why a request ended without a result. */
 export type CallFailureCause = 'timeout' | 'aborted' | 'overloaded' | 'sessionExpired' | 'stopped';
 
 export interface ClientSettings {
@@ -60,7 +58,6 @@ export const defaultClientSettings: ClientSettings = {
   sessionUnusedMs: 30 * 60 * 1000,
 };
 
-/** An outstanding request. */
 export interface ClientRequest {
   /** Request id. The caller's requests count from 1; internal requests use 0 and -1. */
   readonly number: number;
@@ -73,13 +70,11 @@ export interface ClientRequest {
   readonly state: 'waiting' | 'sent' | 'resting';
   /** Sequence number in the session, assigned on the first send; 0 for none. */
   readonly sequence: number;
-  /** Number of times the request has been sent. */
   readonly attempts: number;
   /** When the next retry is due, in ms. Also set while an attempt is in flight. */
   readonly dueMs: number;
   /** Whether an earlier attempt may have taken effect. */
   readonly isUncertain: boolean;
-  /** The reason given for the last failed attempt. */
   readonly reason: string;
 }
 
@@ -87,11 +82,9 @@ export interface ClientContext {
   readonly settings: ClientSettings;
   /** The id of the open session, or 0 for none. */
   readonly sessionId: number;
-  /** The sequence number of the next command. */
   readonly nextSequence: number;
   /** When the session last sent a command or received a result, in ms. */
   readonly usedMs: number;
-  /** Commands queued to be sent, in submission order. */
   readonly waiting: readonly ClientRequest[];
   /** Requests that have been sent. Commands appear in sequence order. */
   readonly inFlight: readonly ClientRequest[];
@@ -132,20 +125,16 @@ export type ClientEffect =
       readonly attempt: number;
       readonly call: Call;
     }
-  /** Reports a request's outcome to its caller. */
   | { readonly type: 'settle'; readonly number: number; readonly outcome: CallOutcome }
   /** Requests a `wake` event no later than `atMs`. */
   | { readonly type: 'wakeBy'; readonly atMs: number }
-  /** The client has stopped. */
   | { readonly type: 'stopped' };
 
-/** The result of a client rule: a context patch and the effects to perform. */
 export interface ClientRuleResult {
   readonly patch: Partial<ClientContext>;
   readonly effects: readonly ClientEffect[];
 }
 
-/** Returns the initial context: no session and no requests. */
 export function initialClientContext(settings: Partial<ClientSettings>): ClientContext {
   return {
     settings: { ...defaultClientSettings, ...settings },

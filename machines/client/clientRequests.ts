@@ -1,7 +1,4 @@
-/**
- * Pure helpers that create, send and remove a client's requests. The rules in `rules/requests.ts`
- * and `rules/sessions.ts` are built from them.
- */
+/** Pure helpers for the rules in `rules/`: they create, send and remove a client's requests. */
 import type {
   Call,
   CallFailureCause,
@@ -21,10 +18,8 @@ export const closeRequestId = -1;
 const infiniteMs = Number.POSITIVE_INFINITY;
 const noBytes = new Uint8Array(0);
 
-/** A rule result with no patch and no effects. */
 export const noClientChange: ClientRuleResult = { patch: {}, effects: [] };
 
-/** Returns how many more commands fit in the session's in-flight window. */
 export function freeWindowSlots(client: ClientContext): number {
   return firstUnacknowledged(client) + client.settings.requestsInFlightMax - client.nextSequence;
 }
@@ -43,7 +38,6 @@ export function isForCurrentAttempt(
   return request !== undefined && request.state === 'sent' && request.attempts === attempt;
 }
 
-/** Finds the in-flight request with the given id. */
 export function findInFlight(
   { inFlight }: ClientContext,
   requestId: number,
@@ -51,7 +45,6 @@ export function findInFlight(
   return inFlight.find((request) => request.number === requestId);
 }
 
-/** Creates an unsent request from an `ask` event. */
 export function requestFromEvent({
   number: requestId,
   kind,
@@ -79,7 +72,6 @@ export function keepWaiting(client: ClientContext, event: ClientEventOf<'ask'>):
   };
 }
 
-/** Creates a request with no payload and no deadline. */
 export function internalRequest(requestId: number, kind: CallKind): ClientRequest {
   return {
     number: requestId,
@@ -120,7 +112,6 @@ export function sendWaiting(
   return { patch: step.patch, effects: [...effects, ...step.effects] };
 }
 
-/** Sends `requests` for the first time. */
 export function sendRequests(
   client: ClientContext,
   requests: readonly ClientRequest[],
@@ -134,7 +125,6 @@ export function sendRequests(
   };
 }
 
-/** Returns the request with one more attempt recorded. */
 export function withNewAttempt(
   client: ClientContext,
   request: ClientRequest,
@@ -184,17 +174,14 @@ export function abandonedOutcome(
   return { type: isUnknown ? 'unknown' : 'notDone', cause, reason };
 }
 
-/** Returns the outcome of a request that was never sent. */
 export function notDoneOutcome(cause: CallFailureCause, reason: string): CallOutcome {
   return { type: 'notDone', cause, reason };
 }
 
-/** Returns the effect that reports an outcome to the caller. */
 export function settleEffect(requestId: number, outcome: CallOutcome): ClientEffect {
   return { type: 'settle', number: requestId, outcome };
 }
 
-/** Returns the context with `requests` removed. */
 export function withoutRequests(
   client: ClientContext,
   requests: readonly ClientRequest[],

@@ -3,10 +3,8 @@ import { createActor } from 'xstate';
 import { clientMachine } from './client.js';
 import type { ClientContext, ClientEffect, ClientEvent, ClientSettings } from './clientContext.js';
 
-/** The name of a state of the client statechart. */
 export type ClientState = keyof typeof clientMachine.states;
 
-/** A running client statechart. */
 export interface ClientStepper {
   readonly state: ClientState;
   readonly context: ClientContext;

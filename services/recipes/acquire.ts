@@ -48,7 +48,6 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
   return context.holders;
 }
 
-/** The state of a claim that is waiting in the queue. */
 interface QueuedClaim {
   readonly sentMs: number;
   /** The last token issued when the claim was queued. Its grant will have a higher one. */

@@ -38,7 +38,6 @@ export function extendClaim<T extends Claim>(current: T, renewal: Claim): T {
   return { ...current, untilMs: Math.max(current.untilMs, renewal.untilMs) };
 }
 
-/** Returns `name`, or throws if it is not a valid display name. */
 export function validateName(field: string, name: string): string {
   return validateString(field, name, claimLimits.nameLengthMax);
 }

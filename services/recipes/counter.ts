@@ -11,14 +11,8 @@ export const counter = setup({
     context: {} as { readonly value: number },
     events: {} as { readonly type: 'add'; readonly by: number },
   },
-  actions: {
-    add: assign(({ context, event: { by } }) => ({ value: sum(context.value, by) })),
-  },
-}).createMachine({
-  id: 'counter',
-  context: { value: 0 },
-  on: { add: { actions: 'add' } },
-});
+  actions: { add: assign(({ context, event: { by } }) => ({ value: sum(context.value, by) })) },
+}).createMachine({ id: 'counter', context: { value: 0 }, on: { add: { actions: 'add' } } });
 
 function sum(value: number, by: number): number {
   if (!Number.isSafeInteger(by)) throw new RangeError(`add: ${by} is not an integer`);

@@ -92,9 +92,7 @@ export const cron = setup({
   initial: 'waiting',
   on: { look: {} },
   states: {
-    waiting: {
-      on: { claim: { guard: 'isDue', target: 'running', actions: 'begin' } },
-    },
+    waiting: { on: { claim: { guard: 'isDue', target: 'running', actions: 'begin' } } },
     running: {
       after: { lapse: { target: 'waiting', actions: 'abandon' } },
       on: {

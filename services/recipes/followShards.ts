@@ -16,7 +16,6 @@ export interface FollowShardsOptions<C> extends OwnerOptions {
   readonly codec?: ShardCodec<C, any> | undefined;
 }
 
-/** Delay before a retry after an error. */
 const retryDelayMs = 200;
 /** Poll interval while the configuration does not change. */
 const pollIntervalMs = 5_000;

@@ -26,10 +26,7 @@ export interface LeaseTimes {
 
 const leaseMsDefault = 10_000;
 
-/**
- * Validates the durations, and adds `validForMs`: how long the owner may rely on one renewal.
- * Throws a RangeError if they are invalid.
- */
+/** Adds `validForMs`, how long one renewal can be relied on. Throws a RangeError if invalid. */
 export function validateLeaseTimes({
   leaseMs = leaseMsDefault,
   marginMs = leaseMs / 5,

@@ -15,10 +15,8 @@ export interface OwnerOptions {
   readonly random?: Random | undefined;
 }
 
-/** Delay before a failed command is retried. */
 const retryDelayMs = 100;
 
-/** The helpers for one operation of a recipe's client. */
 export class RecipeClient {
   readonly clock: Clock;
   readonly signal: AbortSignal | undefined;
@@ -60,7 +58,6 @@ export class RecipeClient {
     }
   }
 
-  /** Sleeps for `ms`, or until the signal aborts. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {
@@ -73,10 +70,7 @@ export class RecipeClient {
     });
   }
 
-  /**
-   * Watches an instance until `select` returns a value. Resolves with undefined after `timeoutMs`
-   * or when the signal aborts.
-   */
+  /** Watches an instance until `select` returns a value; undefined after a timeout or an abort. */
   watch<M extends AnyStateMachine, T>(
     logic: ReplicatedLogic<M>,
     timeoutMs: number,

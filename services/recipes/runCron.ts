@@ -103,7 +103,6 @@ class CronRunner {
     }
   }
 
-  /** Waits for or runs the next tick, and returns the job's new context. */
   async #step(context: CronContext): Promise<CronContext> {
     if (context.run !== undefined) return this.#waitForRunEnd(context.run);
     const { clock } = this.#client;

@@ -85,9 +85,7 @@ export function semaphore(permits: number) {
     context: { lastToken: 0, holders: [], waiters: [] },
     initial: 'free',
     states: {
-      free: {
-        on: { acquire: { target: 'held', actions: 'admit' } },
-      },
+      free: { on: { acquire: { target: 'held', actions: 'admit' } } },
       held: {
         always: { guard: 'nobodyHolds', target: 'free' },
         after: { firstLapse: { target: 'held', reenter: true, actions: 'dropLapsed' } },
@@ -162,7 +160,6 @@ function dropExpired(context: SemaphoreContext): SemaphoreContext {
   };
 }
 
-/** Grants the free permits to the longest-waiting clients. */
 function grantFreePermits(context: SemaphoreContext, permits: number): SemaphoreContext {
   const free = Math.max(0, permits - context.holders.length);
   const granted = context.waiters

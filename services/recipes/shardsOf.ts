@@ -1,7 +1,4 @@
-/**
- * The client of the shard controller, which assigns shards to groups. The controller only makes the
- * plan; it moves no data.
- */
+/** The client of the shard controller, which assigns shards to groups but moves no data. */
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { ShardsEvent } from '../shards/nextConfiguration.js';
 import type { ShardConfiguration, ShardGroups } from '../shards/shardConfiguration.js';

@@ -19,7 +19,6 @@ import type { InstanceStore } from './state/instanceStore.js';
 /** An activity failed, and its machine has no `onError` for it. */
 export class UnhandledActivityError extends Error {}
 
-/** The event and the error that made an instance fail. */
 export interface FailureCause {
   readonly event: EventObject;
   readonly error: Error;
@@ -27,10 +26,7 @@ export interface FailureCause {
   readonly activity: Activity | undefined;
 }
 
-/**
- * Returns the instance in its failed state. The timer or activity that sent the event must already
- * be removed from `instance`.
- */
+/** Returns the failed instance. The event's timer or activity must already be removed from it. */
 export function markFailed(instance: Instance, { event, error, activity }: FailureCause): Instance {
   const { timers, activities } = instance;
   const { error: _, ...state } = parseState(instance.text);
@@ -70,14 +66,12 @@ export function restoreFailed(instance: Instance, lastNumber: number) {
   return { instance: restored, event, lastNumber: number };
 }
 
-/** Returns the error for an event sent to a final or failed instance. */
 export function inactiveInstanceError({ address, failure, reason }: Instance): Error {
   if (failure === undefined) return new Error(`${address} is final: it accepts no more events`);
   const remedy = 'retry() resumes it, forget() removes it';
   return new Error(`${address} has failed (${unpackError(reason).message}): ${remedy}`);
 }
 
-/** Describes a failed instance for status reports and events. */
 export function describeFailure({ address, reason }: Instance): FailedInstance {
   return { ...parseAddress(address), error: unpackError(reason).message };
 }

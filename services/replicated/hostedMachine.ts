@@ -43,7 +43,6 @@ export class HostedMachine {
   #emitted: EventObject[] = [];
   #timers: TimerCommand[] = [];
   #started: StartedActivity[] = [];
-  /** The activities that the machine may invoke, by source name. */
   readonly #activityFunctions: ReadonlyMap<string, Work>;
   readonly #invocationIds: ReadonlySet<string>;
 
@@ -101,7 +100,6 @@ export class HostedMachine {
     });
   }
 
-  /** Whether this machine can resolve `state`. */
   hasState(state: PackedState): boolean {
     try {
       resolveSnapshot(this.#machine, state);
@@ -220,7 +218,6 @@ function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
   return reconfigured(machine, { options, context: freshContext });
 }
 
-/** A request from a step to arm or cancel a timer. */
 export type TimerCommand =
   | {
       readonly type: 'arm';
@@ -256,10 +253,7 @@ type Step = () => StepResult | undefined;
 class DeterminismCheck {
   readonly #checkedKinds = new Set<string>();
 
-  /**
-   * Runs `step`, and repeats it from the same state if `kind` is new. Throws if the results differ;
-   * that kind is then checked again next time.
-   */
+  /** Runs `step`, and again if `kind` has not passed this check yet. Throws if results differ. */
   run(kind: string, step: Step, prepareRepeat: () => Step): StepResult | undefined {
     if (this.#checkedKinds.has(kind) || this.#checkedKinds.size >= checkedKindsMax) return step();
     // Prepare the repeat first, because the step may mutate its input.

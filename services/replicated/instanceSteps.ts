@@ -44,10 +44,8 @@ export interface InstanceStepsOptions {
   readonly isSimulated?: boolean | undefined;
 }
 
-/** The timer or activity that sent an event. */
 interface EventSource {
   readonly at: number;
-  /** The sequence number of the timer or activity. */
   readonly number: number;
   readonly activity?: Activity;
 }
@@ -56,7 +54,6 @@ export class InstanceSteps extends InstanceViews {
   readonly #finalKeptMs: number;
   readonly #onFailure: (instance: Instance) => void;
 
-  /** `onFailure` is called for each instance that fails. */
   constructor(
     { releases, finalKeptMs, isSimulated = false }: InstanceStepsOptions,
     onFailure: (instance: Instance) => void,
@@ -369,10 +366,7 @@ function cancelTimer(timers: readonly Timer[], id: string | undefined): readonly
   return previousNumber === undefined ? timers : removeTimer(timers, previousNumber);
 }
 
-/**
- * Removes a timer. As in XState this frees its id: other timers armed under that id still fire, but
- * cannot be cancelled.
- */
+/** Removes a timer and, as in XState, frees its id: other timers with it become uncancellable. */
 function removeTimer(timers: readonly Timer[], removed: Timer): readonly Timer[] {
   return timers
     .filter((timer) => timer !== removed)

@@ -33,7 +33,6 @@ export class InstanceViews {
     return this.#store;
   }
 
-  /** Replaces all instances with those of a snapshot. */
   install(store: InstanceStore): void {
     this.#store = store;
     this.watchers.notifyAll(store.version, (address) => this.updateOf(address));

@@ -68,7 +68,6 @@ type InstancesStateMachine = StateMachine<
   InstanceView | InstanceChanges | undefined
 >;
 
-/** The instances of one server. */
 export class Instances implements InstancesStateMachine, Watchable {
   readonly #options: InstancesOptions;
   readonly #steps: InstanceSteps;
@@ -199,12 +198,7 @@ export class Instances implements InstancesStateMachine, Watchable {
     return formatDigest(this.#steps.store.digest);
   }
 
-  /** The numbers of instances, pending timers and pending activities. */
-  get size(): {
-    readonly instances: number;
-    readonly timers: number;
-    readonly activities: number;
-  } {
+  get size(): { readonly instances: number; readonly timers: number; readonly activities: number } {
     const { instanceCount: instances, timerCount: timers, activities } = this.#steps.store;
     return { instances, timers, activities: activities.size };
   }

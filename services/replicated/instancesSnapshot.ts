@@ -77,7 +77,6 @@ interface SnapshotHeader extends Omit<StoreCounters, 'rules'> {
   readonly size: number;
 }
 
-/** Thrown for a corrupt or unsupported snapshot. */
 export class UnreadableSnapshot extends Error {
   constructor(reason: string) {
     super(`The snapshot of the instances cannot be read: ${reason}.`);
@@ -190,7 +189,6 @@ function parseInstanceHeader(json: string): Omit<Instance, 'text' | 'digest'> {
   return { address, version, release, timers, activities, ...failureFields };
 }
 
-/** Whether `value` has valid `timers` and `activities` arrays. */
 function hasTimersAndActivities(value: unknown): boolean {
   const { timers, activities } = Object(value) as Partial<Instance>;
   const areTimers = Array.isArray(timers) && timers.every(isTimer);
@@ -224,12 +222,10 @@ const newline = 10;
 /** Rejects invalid UTF-8, and keeps a leading U+FEFF, which the default decoder drops. */
 const decoderOptions = { fatal: true, ignoreBOM: true };
 
-/** Splits a stream of byte chunks into UTF-8 lines. */
 export class LineReader {
   readonly #lineBytesMax: number;
   readonly #onLine: (line: string) => void;
   readonly #decoder = new TextDecoder('utf-8', decoderOptions);
-  /** The chunks of the incomplete last line. */
   #partialLine: Uint8Array[] = [];
   #partialLineBytes = 0;
 

@@ -14,10 +14,7 @@ const door = setup({}).createMachine({
   states: {
     shut: {
       on: {
-        open: {
-          target: 'open',
-          actions: assign({ opened: ({ context }) => context.opened + 1 }),
-        },
+        open: { target: 'open', actions: assign({ opened: ({ context }) => context.opened + 1 }) },
         brick: 'bricked',
       },
     },
@@ -28,10 +25,8 @@ const door = setup({}).createMachine({
 
 const machines = replicate({ door });
 const clusterPromise = createCluster({ servers: 3, stateMachine: machines });
-/** The current number of subscriptions to instances. */
 let followers = 0;
 
-/** Counts a subscription until the returned function is called. */
 function countFollower() {
   followers++;
   let isReleased = false;
@@ -41,10 +36,7 @@ function countFollower() {
   };
 }
 
-/**
- * A connection to the in-page servers that counts subscriptions. A symbol in a query requests
- * direct access to a server's instances.
- */
+/** A connection that counts subscriptions. A symbol in a query accesses a server's instances. */
 function here(cluster) {
   const servers = [...cluster.servers].map(([id, server]) => {
     const query = (request, options) => {

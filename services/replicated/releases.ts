@@ -43,7 +43,6 @@ export interface MachineRelease {
 }
 
 export class Releases {
-  /** The newest version. */
   readonly newest: MachineRelease;
   readonly #byVersion: ReadonlyMap<number, MachineRelease>;
 
@@ -53,7 +52,6 @@ export class Releases {
     this.#byVersion = new Map(releases.map((release) => [release.version, release]));
   }
 
-  /** All versions, newest first. */
   all(): readonly MachineRelease[] {
     return [...this.#byVersion.values()];
   }

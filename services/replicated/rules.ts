@@ -16,7 +16,6 @@ import type { Office } from '../../actors/applying/leaderContext.js';
 import type { SystemCommand } from './activities/systemCommand.js';
 import type { InstanceStore } from './state/instanceStore.js';
 
-/** The newest rules that this release supports. */
 export const newestRules = 2;
 
 /** Exclusive upper bound for versions of machines. */
@@ -33,7 +32,6 @@ export function encodeRelease({ release, rules }: ReleaseAndRules): number {
   return (rules - 1) * versionsMax + release;
 }
 
-/** The inverse of `encodeRelease`. */
 export function decodeRelease(encoded: number): ReleaseAndRules {
   return { release: encoded % versionsMax, rules: Math.floor(encoded / versionsMax) + 1 };
 }

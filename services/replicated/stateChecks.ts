@@ -1,7 +1,4 @@
-/**
- * Divergence detection. The leader periodically proposes its state digest at a log index, and a
- * server that had a different digest at that index stops.
- */
+/** Divergence detection: the leader proposes its state digest, and a server that differs stops. */
 
 import type { Office } from '../../actors/applying/leaderContext.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';
@@ -91,7 +88,6 @@ export class RecentDigests {
     return { low: this.#halves[2 * slot]!, high: this.#halves[2 * slot + 1]! };
   }
 
-  /** Called when a snapshot replaces the state. */
   clear(): void {
     this.#indexes.fill(0);
     this.#lastIndex = 0;

@@ -92,7 +92,6 @@ export function countIncompatible(
   return counts;
 }
 
-/** Returns undefined if `migrate` throws. */
 function tryMigrate(
   release: MachineRelease,
   versioned: Parameters<typeof migrateState>[1],

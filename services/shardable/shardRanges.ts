@@ -19,7 +19,6 @@ export function ownerOf(ranges: readonly ShardRange[], shard: number): string | 
   return rangeContaining(ranges, shard)?.group;
 }
 
-/** The range that contains a shard. */
 export function rangeContaining<T extends Shards>(
   ranges: readonly T[],
   shard: number,
@@ -28,12 +27,10 @@ export function rangeContaining<T extends Shards>(
   return undefined;
 }
 
-/** Whether the group owns the whole range. */
 export function isOwnedBy(ranges: readonly ShardRange[], { first, last, group }: ShardRange) {
   return ranges.some((range) => range.group === group && isWithin({ first, last }, range));
 }
 
-/** Whether `shards` lies entirely within `outer`. */
 export function isWithin(shards: Shards, outer: Shards): boolean {
   return outer.first <= shards.first && shards.last <= outer.last;
 }
@@ -42,7 +39,6 @@ export function overlap(range: Shards, other: Shards): boolean {
   return range.first <= other.last && other.first <= range.last;
 }
 
-/** Removes a range of shards from `ranges`. */
 export function subtractRange<T extends Shards>(
   ranges: readonly T[],
   { first, last }: Shards,
@@ -58,7 +54,6 @@ export function subtractRange<T extends Shards>(
   return remaining;
 }
 
-/** Clips `ranges` to a range of shards. */
 export function clipRanges<T extends Shards>(
   ranges: readonly T[],
   { first, last }: Shards,
@@ -72,7 +67,6 @@ export function clipRanges<T extends Shards>(
     }));
 }
 
-/** Counts the shards of each group. */
 export function countShardsByGroup(ranges: readonly ShardRange[]): ReadonlyMap<string, number> {
   const counts = new Map<string, number>();
   for (const { group, first, last } of ranges) {
@@ -103,7 +97,6 @@ export function balanceShards(
   return coalesceRanges([...kept, ...fillGaps(gapsBetween(kept, count), quotas)]);
 }
 
-/** Returns the assignment with `moved` given to its new group. */
 export function reassignRange(
   ranges: readonly ShardRange[],
   moved: ShardRange,

@@ -9,7 +9,6 @@ import { ShardPlanner, type ShardPlannerOptions } from './shardPlanner.js';
 import type { ShardStatus } from './shardStatus.js';
 import { initialShardTable, type PackedShardTable, ShardTable } from './shardTable.js';
 
-/** The metadata in snapshots. */
 export interface PackedGroupShards extends PackedShardTable {
   readonly fronts?: ShardStatus['fronts'];
   readonly leader?: ShardStatus['leader'];
@@ -23,7 +22,6 @@ export class GroupShards {
   readonly #isFirst: boolean;
   #status: ShardStatus;
 
-  /** Restores the metadata from `packed`, or creates that of a new group. */
   constructor(holder: ShardHolder, options: ShardPlannerOptions, packed?: PackedGroupShards) {
     const { group, isFirst, shardCount } = options;
     const initialShards = isFirst ? [{ first: 0, last: shardCount - 1 }] : [];

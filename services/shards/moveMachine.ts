@@ -22,7 +22,6 @@ export type MoveEvent =
 
 const moveResults = ['staged', 'taken', 'refused', 'incomplete', 'over', 'ended'] as const;
 
-/** The possible results of a move's commands. */
 export type MoveResult = (typeof moveResults)[number];
 
 export function isMoveResult(verdict: ShardVerdict['verdict'] | undefined): verdict is MoveResult {
@@ -32,7 +31,6 @@ export function isMoveResult(verdict: ShardVerdict['verdict'] | undefined): verd
 export const moveMachine = setup({
   types: { context: {} as MoveContext, events: {} as MoveEvent },
   actions: {
-    /** Restarts the transfer at the first chunk. */
     beginAnew: assign({ pieces: 0 }),
     countPiece: assign({ pieces: ({ context }) => context.pieces + 1 }),
     noteVerdict: assign({ isTaken: ({ event }) => event.type === 'taken' }),
@@ -42,7 +40,6 @@ export const moveMachine = setup({
     askToDecide: () => {},
     /** Records the decision in the source group's log. */
     end: () => {},
-    /** Backs off, then sends `wake`. */
     rest: () => {},
   },
 }).createMachine({

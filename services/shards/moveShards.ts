@@ -20,7 +20,6 @@ export interface MoveShardsOptions<C> {
   readonly clock?: Clock | undefined;
 }
 
-/** Poll interval for the end of the move, in ms. */
 const pollMs = 20;
 
 /**

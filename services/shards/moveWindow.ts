@@ -56,7 +56,6 @@ export class MoveWindow {
     this.#window = this.#limits.initial;
   }
 
-  /** How many moves may be in flight. */
   get concurrency(): number {
     return Math.max(1, Math.floor(this.#window / this.#limits.max));
   }

@@ -1,7 +1,4 @@
-/**
- * The plan's transition function: computes the next configuration from an event. It is pure, so
- * every server computes the same plan.
- */
+/** Computes the next configuration from an event. Pure, so every server computes the same plan. */
 
 import {
   balanceShards,

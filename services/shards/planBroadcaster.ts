@@ -13,11 +13,9 @@ import type { ShardStatus } from './shardStatus.js';
 
 export interface PlanBroadcasterOptions<C> {
   readonly office: Office<C>;
-  /** The name of this group. */
   readonly group: string;
   readonly codec: ShardCodec<C, unknown>;
   readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
-  /** Returns this group's status. */
   readonly status: () => ShardStatus;
   /** Called when every group has received the plan or failed to respond. */
   readonly onBroadcast: () => void;
@@ -84,7 +82,6 @@ export class PlanBroadcaster<C> {
     });
   }
 
-  /** Stops broadcasting, when this server steps down. */
   stop(): void {
     this.#isStopped = true;
     this.#cancelTimers();

@@ -1,7 +1,4 @@
-/**
- * Exchanges plans between group leaders. A group that receives a plan responds with its status,
- * which includes the newest plan that it knows.
- */
+/** Exchanges plans between group leaders: each responds with its status and its newest plan. */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import type { ShardCodec } from './shardCodec.js';
 import { type ShardConfiguration, supersedes } from './shardConfiguration.js';

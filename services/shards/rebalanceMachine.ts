@@ -24,7 +24,6 @@ export const rebalanceMachine = setup({
     ask: () => {},
     /** Starts to move the next shards. */
     begin: () => {},
-    /** Backs off, then sends `wake`. */
     rest: () => {},
   },
 }).createMachine({

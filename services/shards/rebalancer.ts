@@ -21,7 +21,6 @@ import type { ShardStatus } from './shardStatus.js';
 
 export interface RebalancerOptions<C> {
   readonly office: Office<C>;
-  /** The name of this group. */
   readonly group: string;
   readonly machine: Pick<Shardable<C, unknown>, 'fit'>;
   readonly codec: ShardCodec<C, unknown>;
@@ -39,7 +38,6 @@ const backoffMaxMs = 3_000;
 export class Rebalancer<C> {
   readonly #options: RebalancerOptions<C>;
   readonly #streams = new Map<string, MoveStream<C>>();
-  /** The flow-control window of each destination. */
   readonly #windows = new Map<string, MoveWindow>();
   /** Ranges whose `begin` command is proposed but not yet applied. */
   readonly #proposed = new Set<Shards>();
@@ -93,9 +91,7 @@ export class Rebalancer<C> {
     this.#streams.clear();
   }
 
-  /**
-   * The shards that this group owns, that the plan assigns elsewhere, and that are not in flight.
-   */
+  /** The owned shards that the plan assigns elsewhere and that are not in flight. */
   #shardsToMove(): readonly ShardRange[] {
     const { group, status, mayBegin } = this.#options;
     const { owned, open, plan } = status();
@@ -124,7 +120,6 @@ interface MoveInFlight {
   readonly commitMs: number;
 }
 
-/** A sequence of moves to one destination. */
 class MoveStream<C> {
   readonly #options: MoveStreamOptions<C>;
   readonly #actor: Actor<typeof rebalanceMachine>;
@@ -155,7 +150,6 @@ class MoveStream<C> {
     this.#actor.start();
   }
 
-  /** Checks whether the move in flight has ended. */
   reconcile(): void {
     const inFlight = this.#inFlight;
     if (inFlight === undefined) return;

@@ -4,7 +4,6 @@
  */
 import type { ShardOrderOf, ShardVerdict } from './shardOrder.js';
 
-/** The incoming moves from one source group. */
 interface Source {
   /** The source's incarnation. A later incarnation may be a new group with the same name. */
   life: number;
@@ -99,7 +98,6 @@ export class ShardArrivals {
     return { verdict };
   }
 
-  /** Discards the state for a lost group. */
   forget(group: string): void {
     this.#sources.delete(group);
   }

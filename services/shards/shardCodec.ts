@@ -34,7 +34,6 @@ interface ShardEnvelope {
   readonly '@shards'?: ShardOrder | 'status';
 }
 
-/** The codec for JSON commands and results. */
 export const jsonShardCodec: ShardCodec<unknown, unknown> = {
   order: (controlCommand) => ({
     '@shards': carriesChunk(controlCommand)

@@ -69,7 +69,6 @@ export function isMember({ groups, leaving = {} }: ShardConfiguration, group: st
   return Object.hasOwn(groups, group) || Object.hasOwn(leaving, group);
 }
 
-/** Whether a group has been declared permanently lost. */
 export function isGroupLost({ lost = {} }: ShardConfiguration, group: string): boolean {
   return Object.hasOwn(lost, group);
 }

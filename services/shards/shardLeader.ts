@@ -12,7 +12,6 @@ import { ShardMover } from './shardMover.js';
 
 export interface ShardLeaderOptions<C> {
   readonly office: Office<C>;
-  /** The name of this group. */
   readonly group: string;
   readonly machine: Pick<Shardable<C, unknown>, 'give' | 'fit'>;
   readonly codec: ShardCodec<C, unknown>;
@@ -78,7 +77,6 @@ export class ShardLeader<C> {
     this.#rebalancer.reconcile();
   }
 
-  /** Stops all duties, when this server steps down. */
   stop(): void {
     this.#mover.stop();
     this.#broadcaster.stop();

@@ -19,7 +19,6 @@ import type { ShardTable } from './shardTable.js';
 
 export interface ShardMoverOptions<C> {
   readonly office: Office<C>;
-  /** The name of this group. */
   readonly group: string;
   readonly machine: Pick<Shardable<C, unknown>, 'give'>;
   readonly codec: ShardCodec<C, unknown>;
@@ -32,7 +31,6 @@ export interface ShardMoverOptions<C> {
   readonly onDecided: (shards: Shards, isTaken: boolean) => void;
 }
 
-/** Retry delay after a missing response, in ms. */
 const retryDelayMs = 100;
 
 /** Poll interval and timeout while waiting for transactions to release their locks, in ms. */

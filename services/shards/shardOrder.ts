@@ -51,7 +51,6 @@ export type ShardOrder =
 
 export type ShardOrderOf<T extends ShardOrder['order']> = Extract<ShardOrder, { order: T }>;
 
-/** The commands of a shard move. */
 export type MoveCommand = ShardOrderOf<'begin' | 'stage' | 'decide' | 'end'>;
 
 /** The result of a control command, which is the same on every server. */

@@ -13,7 +13,6 @@ import { type ShardsContext, shards } from './shards.js';
 import { validatePlanEvent } from './validatePlanEvent.js';
 
 export interface ShardPlannerOptions {
-  /** The name of this group. */
   readonly group: string;
   /** Whether this is the first group, which is the initial planner. */
   readonly isFirst: boolean;
@@ -28,7 +27,6 @@ export class ShardPlanner {
     this.#options = options;
   }
 
-  /** Applies an event to `currentPlan`, if this group is the planner. */
   plan(event: ShardsEvent, currentPlan: ShardConfiguration, at: number): ShardVerdict {
     const validationError = validatePlanEvent(event);
     if (validationError !== undefined) return rejected(validationError);

@@ -31,10 +31,7 @@ import {
 import type { MoveCommand, ShardOrderOf, ShardVerdict } from './shardOrder.js';
 import type { OpenMove } from './shardStatus.js';
 
-/**
- * The shard table in snapshots. `gone` holds the redirect hints; `anew` is the number of the last
- * recovery that was applied.
- */
+/** The table in snapshots. `gone`: redirect hints. `anew`: number of the last applied recovery. */
 export interface PackedShardTable {
   readonly owned: readonly Shards[];
   readonly open: readonly OpenMove[];
@@ -45,7 +42,6 @@ export interface PackedShardTable {
   readonly anew?: number;
 }
 
-/** The table of a new group that owns these shards. */
 export function initialShardTable(owned: readonly Shards[]): PackedShardTable {
   return { owned, open: [], gone: [], nextMove: 0, sources: [] };
 }
@@ -81,7 +77,6 @@ export class ShardTable {
     this.#recoveryNumber = packed.anew ?? 0;
   }
 
-  /** Returns the state for a snapshot. */
   pack(): PackedShardTable {
     const [owned, gone, nextMove, plan] = [
       this.#owned,
@@ -98,7 +93,6 @@ export class ShardTable {
     return this.#owned;
   }
 
-  /** The outgoing moves in flight, oldest first. */
   get open(): readonly OpenMove[] {
     return this.#open;
   }
@@ -108,7 +102,6 @@ export class ShardTable {
     return this.#open[0]?.move ?? this.#nextMove;
   }
 
-  /** The newest plan that this group knows. */
   get plan(): ShardConfiguration {
     return this.#plan;
   }
@@ -238,12 +231,10 @@ function isExcludedBy(plan: ShardConfiguration, group: string): boolean {
 }
 
 export interface RedirectContext {
-  /** The previous hints. */
   readonly previousHints: readonly ShardRange[];
   /** The previous plan. `plan` is the new one. */
   readonly previousPlan: ShardConfiguration;
   readonly plan: ShardConfiguration;
-  /** The group that issues the redirects. */
   readonly group: string;
 }
 

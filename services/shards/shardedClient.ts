@@ -140,7 +140,6 @@ export class ShardedClient<C, R, Q = never, A = never> {
     this.#connectionOf(group).execute(transactions.order(command)).then(onResult, onError);
   }
 
-  /** Groups the commands' indexes by the last known owner of their shards. */
   #indexesByGroup(commands: readonly C[]): ReadonlyMap<string, readonly number[]> {
     const indexesByGroup = new Map<string, number[]>();
     for (const [index, command] of commands.entries()) {

@@ -9,7 +9,6 @@
 import type { IncrementalRestore, StateMachine } from '../../actors/applying/stateMachine.js';
 import type { PackedGroupShards } from './groupShards.js';
 
-/** The part of a state machine that restores snapshots. */
 type Restorable = Pick<StateMachine<never, unknown>, 'restore' | 'beginRestore'>;
 
 const magic = Uint8Array.of(0xff, 0x53, 0x48, 0x41, 0x52, 0x44, 0x53);

@@ -16,7 +16,6 @@ export interface ShardsContext {
 /** How many previous configurations are kept. */
 export const earlierConfigurationsMax = 100;
 
-/** The chart's guards and actions for `count` shards. */
 function setupFor(count: number) {
   /** Throws for an invalid event, which rejects it and leaves the state unchanged. */
   const configure = assign<ShardsContext, ShardsEvent, undefined, ShardsEvent, never>(

@@ -4,7 +4,6 @@ import type { ShardsEvent } from './nextConfiguration.js';
 /** The maximum length of a name, and of a list of names or addresses. */
 const lengthMax = 255;
 
-/** The validator for each field of each event. */
 const fields: Readonly<Record<ShardsEvent['type'], Readonly<Record<string, Check>>>> = {
   join: { groups: isGroups },
   leave: { groups: isNames },

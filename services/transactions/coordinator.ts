@@ -27,7 +27,6 @@ export interface CoordinatorResult<R> {
   /** Undefined if the transaction has finished and its outcome is no longer recorded. */
   readonly isCommitted: boolean | undefined;
   readonly answers: ResultsByGroup<R>;
-  /** The reason for an abort, if known. */
   readonly abortReason: AbortReason<R> | undefined;
 }
 
@@ -41,7 +40,6 @@ export interface CoordinatorOptions<C, R> {
   readonly isRecovery: boolean;
   /** An undecided transaction that is still blocked after this time aborts, in ms (2,000). */
   readonly lockTimeoutMs?: number | undefined;
-  /** Called before each backoff. */
   readonly onBlocked?: (() => void) | undefined;
   /** Called when the commit decision becomes known. Not called for an abort. */
   readonly onCommitted?: () => void;
@@ -53,7 +51,6 @@ export interface CoordinatorOptions<C, R> {
 const backoffMinMs = 1;
 const backoffMaxMs = 64;
 
-/** The effects that the statechart's actions invoke. */
 interface CoordinatorEffects {
   sendCommands(): void;
   backOff(): void;
@@ -184,13 +181,11 @@ export class Coordinator<C, R> {
   }
 }
 
-/** Protocol commands, each with its destination group. */
 export type AddressedCommands<C, R> = readonly (readonly [
   group: string,
   order: TransactionCommand<C, R>,
 ])[];
 
-/** The participants other than the first and the last. */
 export function middleParticipants<C>({ parts }: TransactionRecord<C>): readonly string[] {
   return parts.slice(1, -1).map(({ group }) => group);
 }
@@ -227,7 +222,6 @@ export function commandsToSend<C, R>(
   }
 }
 
-/** Maps a participant's response to an event of the coordinator's statechart. */
 export function eventForResponse(
   group: string,
   response: ParticipantResponse<unknown>,

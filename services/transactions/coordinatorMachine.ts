@@ -30,7 +30,6 @@ export type CoordinatorEvent =
   | { readonly type: 'over' }
   /** The shards are locked by another transaction, or migrating. */
   | { readonly type: 'busy' }
-  /** The response was lost or unintelligible. */
   | { readonly type: 'lost' }
   | { readonly type: 'wake' }
   /** The wait for locks has timed out. */
@@ -52,9 +51,7 @@ export const coordinatorMachine = setup({
   actions: {
     noteHeld: assign({ toPrepare: ({ context }) => context.toPrepare.slice(1) }),
     noteRefusal: assign({ mustAbort: true }),
-    noteDecision: assign({
-      isCommitted: ({ event }) => event.type === 'decided' && event.isDone,
-    }),
+    noteDecision: assign({ isCommitted: ({ event }) => event.type === 'decided' && event.isDone }),
     noteEnd: assign({
       toResolve: ({ context, event }) =>
         context.toResolve.filter((group) => event.type !== 'ended' || group !== event.group),
@@ -69,7 +66,6 @@ export const coordinatorMachine = setup({
     end: () => {},
     /** Commits or aborts at the first participant, which deletes the transaction record. */
     close: () => {},
-    /** Backs off, then sends `wake`. */
     rest: () => {},
   },
 }).createMachine({
@@ -106,10 +102,7 @@ export const coordinatorMachine = setup({
       entry: 'askToDecide',
       on: { decided: { target: 'ending', actions: 'noteDecision' } },
     },
-    ending: {
-      entry: 'end',
-      always: { guard: 'isEndedBetween', target: 'closing' },
-    },
+    ending: { entry: 'end', always: { guard: 'isEndedBetween', target: 'closing' } },
     closing: { entry: 'close', on: { closed: 'ended' } },
     resting: {
       entry: 'rest',

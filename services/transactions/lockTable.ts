@@ -9,7 +9,6 @@ import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 
 /** The interface that a participant needs from its sharded state machine. */
 export interface ParticipantHost<C, R> {
-  /** The name of this group. */
   readonly group: string;
   /** This group's incarnation: how often it has left and been emptied. Undefined means 0. */
   incarnation(): number | undefined;
@@ -24,7 +23,6 @@ export interface ParticipantHost<C, R> {
   run(command: C, entry: AppliedEntry): R;
 }
 
-/** The reason why commands cannot run now. */
 export type PrepareFailure<R> = Extract<
   ParticipantResult<R>,
   { readonly verdict: 'busy' | 'refused' | 'malformed' }
@@ -60,7 +58,6 @@ export class LockTable<C, R> {
     this.#host = host;
   }
 
-  /** The locks, by shard. */
   get all(): ReadonlyMap<number, ShardLock> {
     return this.#locks.all;
   }

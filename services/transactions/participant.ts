@@ -23,10 +23,7 @@ type CommandOf<C, R, T extends TransactionCommand<C, R>['order']> = Extract<
   { order: T }
 >;
 
-/**
- * A transaction at a middle or last participant: prepared (`held`), committed (`done`) or aborted
- * (`undone`).
- */
+/** A middle or last participant's state: `held` (prepared), `done` (committed) or `undone`. */
 type ParticipantRecord<C, R> =
   | { readonly state: 'held'; readonly commands: readonly C[]; readonly at: number }
   | {
@@ -118,12 +115,10 @@ export class Participant<C, R> {
     return this.#open.all()[0]?.transaction ?? this.#nextId;
   }
 
-  /** The locks, by shard. */
   get locks(): ReadonlyMap<number, ShardLock> {
     return this.#locks.all;
   }
 
-  /** Applies a protocol command from the log. */
   apply(command: TransactionCommand<C, R>, entry: AppliedEntry): ParticipantResult<R> {
     if (command.order === 'run') return this.#commitOnePhase(command, entry);
     if (command.order === 'begin') return this.#prepareFirst(command, entry);

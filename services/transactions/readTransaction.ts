@@ -10,7 +10,6 @@
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardReading } from './shardChanges.js';
 
-/** The part of a read that one group serves. */
 export interface ReadPart<Q> {
   readonly group: string;
   readonly query: Q;
@@ -32,7 +31,6 @@ export interface ReadTransactionOptions<Q, A, T> {
   parts(): readonly ReadPart<Q>[];
   /** Reads one part. The first attempt may read stale state; retries need fresh state. */
   readPart(part: ReadPart<Q>, isFirst: boolean, onRead: (result: PartReadResult<A>) => void): void;
-  /** Combines the results of the parts. */
   join(partResults: readonly A[]): T;
   /** Checks that the shards are unchanged. Reports undefined if the group does not respond. */
   validate(

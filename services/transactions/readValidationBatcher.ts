@@ -20,7 +20,6 @@ type SendValidations = (
 export class ReadValidationBatcher {
   readonly #send: SendValidations;
   readonly #clock: Pick<Clock, 'defer'>;
-  /** The queued validations, by group. */
   #waiting = new Map<string, PendingValidation[]>();
 
   constructor(send: SendValidations, clock: Pick<Clock, 'defer'>) {

@@ -17,7 +17,6 @@ interface ReadingsEnvelope {
   readonly '@readings'?: unknown;
 }
 
-/** The codec for JSON queries and results. */
 export const jsonReadingsCodec: ReadingsCodec<unknown, unknown> = {
   query: (readings) => ({ '@readings': readings }),
   readQuery: (query) =>

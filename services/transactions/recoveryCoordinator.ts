@@ -14,20 +14,17 @@ import type {
   TransactionRecord,
 } from './transactionCommand.js';
 
-/** Executes commands in other groups. */
 export interface GroupExecutor<C> {
   execute(group: string, command: C): Promise<unknown>;
 }
 
 export interface RecoveryCoordinatorOptions<C, R> {
   readonly office: Office<C>;
-  /** The name of this group. */
   readonly group: string;
   readonly codec: TransactionCodec<C, R>;
   readonly neighbours: GroupExecutor<C>;
   /** Returns the current participant state, which restoring a snapshot replaces. */
   readonly participant: () => Participant<C, R>;
-  /** Whether a group has been declared permanently lost. */
   readonly isLost: (group: string) => boolean;
 }
 
@@ -57,7 +54,6 @@ const lostGroupResponses: Readonly<Record<'hold' | 'decide' | 'end', Participant
 
 export class RecoveryCoordinator<C, R> {
   readonly #options: RecoveryCoordinatorOptions<C, R>;
-  /** The open transactions, by id. */
   readonly #watched = new SequenceMap<WatchedTransaction>();
   /** Moving average of the duration of transactions that needed no recovery, in ms. */
   #averageDurationMs = 0;
@@ -84,7 +80,6 @@ export class RecoveryCoordinator<C, R> {
       if (this.#watched.get(record.transaction) === undefined) this.#watch(record, takeoverDelayMs);
   }
 
-  /** Stops all recovery, when this server steps down. */
   stop(): void {
     for (const { stop } of this.#watched.takeAll()) stop();
   }

@@ -16,7 +16,6 @@ import type { ParticipantResult } from './transactionCommand.js';
 const lockAgeMaxMs = 500;
 
 export interface ShardTransactionsOptions<C, R> {
-  /** The name of this group. */
   readonly group: string;
   readonly machine: Pick<Shardable<C, R>, 'shardsOf' | 'onlyReads' | 'refuses' | 'apply' | 'tick'>;
   /** Undefined disables transactions. */
@@ -39,7 +38,6 @@ export class ShardTransactions<C, R> {
     this.#participant = this.#createParticipant(undefined);
   }
 
-  /** The locks, by shard. */
   get locks(): ReadonlyMap<number, ShardLock> {
     return this.#participant.locks;
   }
@@ -90,9 +88,7 @@ export class ShardTransactions<C, R> {
     return shard === undefined ? undefined : { why: 'busy', shard, to: this.#options.group };
   }
 
-  /**
-   * Abandons the transactions begun by permanently lost groups, and stops contacting such groups.
-   */
+  /** Abandons the transactions begun by permanently lost groups, and stops contacting them. */
   abandonLostGroups(isLost: (group: string) => boolean): void {
     this.#isLost = isLost;
     this.#participant.abandonLostGroups(isLost);
@@ -116,7 +112,6 @@ export class ShardTransactions<C, R> {
     return this.#participant.pack();
   }
 
-  /** Restores the state that {@link pack} returned. */
   restore(packed: unknown): void {
     this.#participant = this.#createParticipant(packed as PackedTransactions<C, R> | undefined);
     this.#recovery?.reconcile();

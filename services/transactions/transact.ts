@@ -65,10 +65,7 @@ export interface TransactOptions<C, R> {
   readonly onSettledOrBlocked?: (() => void) | undefined;
 }
 
-/**
- * The outcome of a transaction. `done`: committed. `notDone`: certainly not applied. `unknown`:
- * either applied completely or not at all.
- */
+/** `done`: committed. `notDone`: certainly not applied. `unknown`: applied fully or not at all. */
 export type TransactionOutcome<R> =
   | { readonly type: 'done'; readonly answers: ResultsByGroup<R> }
   /** Aborted because a command's precondition failed. `refusal` is that command's result. */

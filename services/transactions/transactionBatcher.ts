@@ -15,7 +15,6 @@ export interface BatchableOptions<C, R>
   extends Omit<TransactOptions<C, R>, 'waitsForLocks' | 'onSettledOrBlocked'> {
   /** The participants, according to the current routing information. */
   readonly groups: readonly string[];
-  /** The size of the commands, in bytes. */
   readonly size: number;
   /** Coalesces a batch's commands. Only for transactions whose results are not needed. */
   readonly merge?: ((commands: readonly C[]) => readonly C[]) | undefined;
@@ -36,13 +35,11 @@ interface QueuedTransaction<C, R> {
 
 type Batch<C, R> = readonly QueuedTransaction<C, R>[];
 
-/** The transactions that have the same participants. */
 interface BatchQueue<C, R> {
   inFlight: readonly Batch<C, R>[];
   readonly waiting: QueuedTransaction<C, R>[];
   /** Moving average of the batch length. */
   averageLength: number;
-  /** Duration of the last batch, in ms. */
   lastDurationMs: number;
   /** Set while the queue waits to start together with other queues. */
   cancelWait: Cancel | undefined;
@@ -120,7 +117,6 @@ const hasBatchInFlight = ({
   readonly inFlight: readonly { readonly length: number }[];
 }) => inFlight.some(({ length }) => length >= batchModeLengthMin);
 
-/** Returns how many of the waiting transactions fit into one batch. */
 function countFitting<C, R>(waiting: Batch<C, R>): number {
   let bytes = 0;
   const end = waiting.findIndex(({ options }, index) => {

@@ -18,7 +18,6 @@ interface TransactionEnvelope {
   readonly '@transactions'?: unknown;
 }
 
-/** The codec for JSON commands and results. */
 export const jsonTransactionCodec: TransactionCodec<unknown, unknown> = {
   order: (protocolCommand) => ({ '@transactions': protocolCommand }),
   readOrder: (command) =>

@@ -5,7 +5,6 @@
  */
 import type { ShardObjection } from '../shardable/shardable.js';
 
-/** One participant's share of a transaction. */
 export interface TransactionPart<C> {
   readonly group: string;
   readonly commands: readonly C[];
@@ -55,10 +54,7 @@ export type TransactionCommand<C, R> =
       readonly order: 'close';
       readonly transaction: number;
       readonly isDone: boolean;
-      /**
-       * The other participants' results. Set by a recovery coordinator, so that the original
-       * coordinator can still fetch them.
-       */
+      /** The other participants' results, which recovery keeps for the original coordinator. */
       readonly answers?: ResultsByGroup<R> | undefined;
     };
 
@@ -70,7 +66,6 @@ export type ParticipantResponse<R> =
 /** The result of one command, or the message of the error that it threw. */
 export type CommandResult<R> = { readonly result: R } | { readonly error: string };
 
-/** The results of a transaction's commands, by group. */
 export type ResultsByGroup<R> = Readonly<Record<string, readonly CommandResult<R>[]>>;
 
 /** The reason for a no vote: a redirect for a shard that has moved, or a failed precondition. */
@@ -104,5 +99,4 @@ export type ParticipantResult<R> =
     }
   /** The transaction is below the low watermark, so the command is stale. */
   | { readonly verdict: 'over' }
-  /** The command is invalid. */
   | { readonly verdict: 'malformed'; readonly reason: string };

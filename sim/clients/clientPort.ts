@@ -21,9 +21,7 @@ export interface ClientPortOptions {
   readonly beside?: number | undefined;
   readonly clock: VirtualClock;
   readonly network: Network;
-  /** Called before each request is sent. */
   readonly sending: (request: ForwardRequest) => void;
-  /** Called when the client switches to another server. */
   readonly moved: () => void;
 }
 

@@ -52,7 +52,6 @@ export class Clients<C, R> {
     });
   }
 
-  /** Issues a request and adds it to the history, or stops the client. */
   request({ client, command, query, abortAfterMs, stop }: LoadItem<C>): void {
     if (stop === true) {
       if (client >= sessionClientsFrom) this.#sessions.stop(client);
@@ -76,7 +75,6 @@ export class Clients<C, R> {
     for (const operation of operations) this.#complete(operation, 'unknown');
   }
 
-  /** Stops all session clients. */
   stop(): void {
     this.#sessions.stopAll();
   }
@@ -200,7 +198,6 @@ export class Clients<C, R> {
   }
 }
 
-/** Returns the result of a query, or undefined if the state machine throws. */
 function resultOf(query: () => unknown): unknown {
   try {
     return query();

@@ -1,7 +1,4 @@
-/**
- * The session clients of a run. Each is a production `SessionClient`, connected to one server that
- * forwards its requests to the leader.
- */
+/** A run's session clients: production `SessionClient`s, each connected to one server. */
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { SessionClient } from '../../actors/client/sessionClient.js';
@@ -64,7 +61,6 @@ export class SessionClients {
   readonly #options: SessionClientsOptions;
   readonly #clock: Clock;
   readonly #clients: TrackedClient[] = [];
-  /** The stops that have not completed. */
   readonly #stopping = new Set<Operation>();
 
   constructor(options: SessionClientsOptions) {
@@ -106,7 +102,6 @@ export class SessionClients {
     client.session.stop(() => this.#stopping.delete(stop));
   }
 
-  /** Stops every client that has been used. */
   stopAll(): void {
     // `forEach` skips the holes of the sparse array.
     this.#clients.forEach((_client, number) => {
@@ -129,11 +124,7 @@ export class SessionClients {
       clock,
       network,
       sending: (request) => recordCommandId(commandIds.get(request.bytes), request),
-      moved: () =>
-        observer.client({
-          type: 'moved',
-          client: number,
-        }),
+      moved: () => observer.client({ type: 'moved', client: number }),
     });
     return {
       session: new SessionClient({ port, clock: this.#clock, settings, machine }),

@@ -1,7 +1,4 @@
-/**
- * Formats client inputs and outputs for display: as JSON, with byte arrays shown as text, or as
- * hexadecimal if they are not text.
- */
+/** Formats client inputs and outputs as JSON, with byte arrays as text or else as hexadecimal. */
 
 const decoder = new TextDecoder();
 /** Matches control characters, and the replacement character for invalid UTF-8. */

@@ -29,7 +29,6 @@ export type ActionName = keyof typeof actionTargets;
 
 const actionNames = Object.keys(actionTargets) as ActionName[];
 
-/** Upper bound on the index of a server or message. */
 const indexLimit = 65_536;
 
 /** Encodes an action on the server or in-flight message at `index`. */
@@ -45,7 +44,6 @@ export function actionIndexOf(action: number): number {
   return action % indexLimit;
 }
 
-/** Whether the action applies to a message rather than to a server. */
 export function isMessageAction(name: ActionName): boolean {
   return actionTargets[name] === 'of a message';
 }

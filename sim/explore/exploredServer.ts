@@ -50,7 +50,6 @@ export interface ServerStepResult {
  */
 export type DiskSpeed = 'instant' | 'slow';
 
-/** Computes the steps of explored servers, with one shared statechart. */
 export class ServerStepper {
   readonly #machine: typeof server;
   readonly #settings: Settings;
@@ -142,7 +141,6 @@ export class ServerStepper {
   }
 }
 
-/** Returns the durable state of a newly bootstrapped server. */
 export function bootstrappedState(bootstrapEntry: Entry): DurableState {
   const log = Log.empty().append([bootstrapEntry]);
   return { currentTerm: bootstrapEntry.term, votedFor: undefined, log, snapshot: noSnapshot };

@@ -21,7 +21,6 @@ export interface Fact {
   readonly object?: ServerId | undefined;
 }
 
-/** Returns all facts about a server. */
 export function factsOfServer(server: ExploredServer): Fact[] {
   const { snapshot, durable, writes, waiting, durableNumber } = server;
   const { context } = snapshot;
@@ -65,12 +64,10 @@ export function factsOfServer(server: ExploredServer): Fact[] {
   return facts;
 }
 
-/** Returns the fact for a message in flight, about its sender and receiver. */
 export function factOfMessage(to: ServerId, message: Message): Fact {
   return { text: describeMessage(message), subject: message.from, object: to };
 }
 
-/** Returns the facts about the history variables. */
 export function factsOfHistory({ elections, commits, spent }: HistoryVariables): Fact[] {
   const { requests, crashes, duplicates, drops, stepDowns } = spent;
   return [
@@ -154,7 +151,6 @@ function stateText({ value }: ServerSnapshot): string {
   return typeof value === 'string' ? value : Object.entries(value).flat().join(' ');
 }
 
-/** Formats the terms of a log, starting with its base. */
 function termsText(log: Log): string {
   let terms = `${log.base.index}@${log.base.term}`;
   for (let index = log.firstIndex; index <= log.lastIndex; index++)

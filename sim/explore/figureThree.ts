@@ -5,7 +5,6 @@
 import type { ServerContext } from '../../machines/context.js';
 import type { HistoryVariables } from './history.js';
 
-/** The parts of a cluster state that an invariant can inspect. */
 export interface ClusterView {
   readonly servers: readonly ServerContext[];
   readonly leaders: readonly ServerContext[];

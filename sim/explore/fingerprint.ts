@@ -89,7 +89,6 @@ export function signatureOf(facts: readonly Fact[]): number {
   return sum;
 }
 
-/** Returns all permutations of `ids`. */
 export function permutationsOf<T>(ids: readonly T[]): T[][] {
   if (ids.length <= 1) return [[...ids]];
   return ids.flatMap((first, i) =>

@@ -5,7 +5,6 @@
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
 
-/** A won election. */
 export interface Election {
   readonly term: number;
   readonly server: ServerId;
@@ -19,7 +18,6 @@ export interface Commit {
   readonly inTerm: number;
 }
 
-/** How often each bounded action has been taken. */
 export interface ActionCounts {
   readonly requests: number;
   readonly crashes: number;
@@ -42,7 +40,6 @@ export const noHistory: HistoryVariables = {
   spent: { requests: 0, crashes: 0, duplicates: 0, drops: 0, stepDowns: 0 },
 };
 
-/** The election and the commits that one step adds to the history. */
 export interface HistoryDelta {
   readonly election: Election | undefined;
   readonly commits: readonly Commit[];
@@ -77,7 +74,6 @@ export function historyFromSnapshots(snapshots: readonly ServerSnapshot[]): Hist
   }, noHistory);
 }
 
-/** Returns the history with the delta added. */
 export function withDelta(
   history: HistoryVariables,
   { election, commits }: HistoryDelta,
@@ -92,7 +88,6 @@ export function withDelta(
   return { ...history, elections, commits: allCommits };
 }
 
-/** Returns the history with one action counter incremented. */
 export function withActionCounted(
   history: HistoryVariables,
   counter: keyof ActionCounts,

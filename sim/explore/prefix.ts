@@ -60,7 +60,6 @@ function takeLine(
   throw new PrefixError(`${location}: ${detail}`);
 }
 
-/** Formats an action: its name, its servers, and the contents of its message. */
 function actionLine(stateSpace: StateSpace, { messages }: ClusterState, action: number): string {
   const name = actionNameOf(action);
   const index = actionIndexOf(action);
@@ -69,7 +68,6 @@ function actionLine(stateSpace: StateSpace, { messages }: ClusterState, action: 
   return `${name} ${message.from} -> ${stateSpace.ids[to]} ${describeMessage(message)}`;
 }
 
-/** Formats a path of actions that starts at `initial`. */
 export function traceOf(
   stateSpace: StateSpace,
   initial: ClusterState,

@@ -25,7 +25,6 @@ export class StateTable {
     return this.#size;
   }
 
-  /** Memory used, in bytes. */
   get bytes(): number {
     return this.#states.byteLength + this.#slots.byteLength;
   }
@@ -119,7 +118,6 @@ class Frontier {
     this.#size++;
   }
 
-  /** Yields each state with its id, in order. */
   *entries(): Generator<{ readonly stateId: number; readonly state: ClusterState }> {
     const words = this.#words;
     for (let offset = 0; offset < this.#end; ) {
@@ -156,7 +154,6 @@ export interface SearchOptions {
   readonly onDepth: (progress: SearchProgress) => void;
 }
 
-/** The progress of a search. */
 export interface SearchProgress {
   readonly depth: number;
   readonly states: number;
@@ -180,12 +177,10 @@ export class BreadthFirstSearch {
     this.#deadlineMs = options.nowMs() + options.bounds.milliseconds;
   }
 
-  /** The number of distinct states visited. */
   get states(): number {
     return this.#visited.size;
   }
 
-  /** The number of actions taken. */
   get steps(): number {
     return this.#steps;
   }

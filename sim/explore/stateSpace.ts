@@ -28,7 +28,6 @@ import {
 } from './history.js';
 import { type BrokenInvariant, InternTable, StepCache } from './stepCache.js';
 
-/** A cluster state, as the ids of its interned components. */
 export interface ClusterState {
   /** In the order of the server ids. */
   readonly servers: readonly number[];
@@ -78,11 +77,7 @@ export class StateSpace {
   stateOf(results: readonly ServerStepResult[], history: HistoryVariables): ClusterState {
     const servers = results.map(({ server }) => this.steps.servers.idOf(server));
     const messages = new Set(results.flatMap(({ sends }) => this.steps.envelopeIdsOf(sends)));
-    return {
-      servers,
-      messages: [...messages],
-      history: this.histories.idOf(history),
-    };
+    return { servers, messages: [...messages], history: this.histories.idOf(history) };
   }
 
   /** Sets the bounds relative to `state`, and returns that state with its action counts reset. */
@@ -96,7 +91,6 @@ export class StateSpace {
     return { ...state, history: this.histories.idOf(history) };
   }
 
-  /** Returns the actions that are enabled within the bounds. */
   actionsOf({ servers, messages, history }: ClusterState): number[] {
     const { spent } = this.histories.values[history]!;
     const isAllowed = (name: ActionName) => {
@@ -123,7 +117,6 @@ export class StateSpace {
     return actions;
   }
 
-  /** Takes an enabled action. */
   successor(state: ClusterState, action: number): Successor {
     const name = actionNameOf(action);
     const index = actionIndexOf(action);
@@ -172,7 +165,6 @@ export class StateSpace {
     return least!;
   }
 
-  /** Returns the view of a state that invariants inspect. */
   viewOf({ servers, history }: ClusterState): ClusterView {
     const contexts = servers.map((server) => this.steps.servers.values[server]!.snapshot.context);
     return {

@@ -59,7 +59,6 @@ export class InternTable<T> {
   }
 }
 
-/** A message in flight, and the index of its receiver. */
 export interface Envelope {
   readonly to: number;
   readonly message: Message;
@@ -79,7 +78,6 @@ export interface CachedStep {
   readonly historyDelta: HistoryDelta | undefined;
 }
 
-/** Upper bound on the number of distinct messages. */
 const envelopesMax = 2 ** 24;
 
 const serverActions = [
@@ -107,7 +105,6 @@ export class StepCache {
     ]);
   }
 
-  /** Yields all cached steps that violated no assertion. */
   *all(): Generator<CachedStep> {
     for (const step of this.#cache.values()) if ('after' in step) yield step;
   }

@@ -32,10 +32,7 @@ export class GroupClient {
     this.#options = options;
   }
 
-  /**
-   * Sends one request to a group. An error from its state machine is a normal outcome. Returns a
-   * function that aborts the request.
-   */
+  /** Sends one request; a state machine's error is a normal outcome. Returns an abort function. */
   send(
     group: string,
     kind: 'command' | 'query',

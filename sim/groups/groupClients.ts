@@ -44,7 +44,6 @@ interface RoutingClient {
 
 export class GroupClients<C, R> {
   readonly history: Operation<C, R>[] = [];
-  /** The number of redirects and retries so far. */
   redirected = 0;
   readonly #options: GroupClientsOptions;
   readonly #clients = new Map<number, RoutingClient>();
@@ -89,7 +88,6 @@ export class GroupClients<C, R> {
     if (abortAfterMs !== undefined) clock.schedule(abortAfterMs, () => abort());
   }
 
-  /** The operations that have no outcome yet. */
   get unsettled(): readonly Operation<C, R>[] {
     return this.history.filter(({ returned }) => returned === undefined);
   }

@@ -13,10 +13,7 @@ import { SyncPromise } from './syncPromise.js';
 /** Server processes use client numbers from here on, in one block of this size per incarnation. */
 const clientNumberBase = 1_024;
 
-/**
- * The timeout for requests between groups, in virtual ms. It is shorter than in production, so that
- * brief outages cause timeouts.
- */
+/** Timeout between groups, in virtual ms. It is short so that brief outages cause timeouts. */
 const timeoutMs = 250;
 
 export class GroupLinks {
@@ -24,7 +21,6 @@ export class GroupLinks {
   readonly #groups: ReadonlyMap<string, Simulation<any, any>>;
   readonly #clientOptions: Pick<GroupClientOptions, 'codec' | 'beside'>;
   readonly #cutOffs = new Set<{ readonly group: string }>();
-  /** The number of processes that each server has started. */
   readonly #processes = new Map<string, number>();
 
   constructor(

@@ -215,7 +215,6 @@ export function simulateGroups<C>(options: SimulatedGroupsOptions<C>): Run {
   return groups.result();
 }
 
-/** Adapts a cross-group checker to observe the entries applied in one group. */
 function observeGroup(
   { name, sentence }: GroupsLaw,
   watch: GroupsWatch,

@@ -35,7 +35,6 @@ export interface Limits {
  */
 export const defaultLimits: Limits = { states: 1_000_000 };
 
-/** The linearization of one partition, as indexes into the history. */
 interface PartitionOrder {
   readonly order: readonly number[];
 }

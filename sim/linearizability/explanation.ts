@@ -3,7 +3,6 @@ import { valueText } from '../clients/valueText.js';
 import type { Model } from './model.js';
 import type { Operation } from './operation.js';
 
-/** The operation that cannot follow the longest valid order. */
 export interface StuckOperation<S> {
   readonly index: number;
   readonly key: string | undefined;
@@ -47,7 +46,6 @@ function truncate(value: string): string {
   return value.length <= valueLengthMax ? value : `${value.slice(0, valueLengthMax)}...`;
 }
 
-/** Returns the length of the common prefix. */
 function commonPrefixLength(first: string, other: string): number {
   let i = 0;
   while (i < first.length && first[i] === other[i]) i++;

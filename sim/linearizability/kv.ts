@@ -1,10 +1,8 @@
 /** The model of a key-value store with get, put and append, as in the MIT 6.824 labs. */
 import type { Model } from './model.js';
 
-/** The value of a key; null if it has none. */
 export type KvValue = string | null;
 
-/** An operation on the store. Appending to a missing key creates it. */
 export type KvInput =
   | { readonly type: 'get'; readonly key: string }
   | { readonly type: 'put' | 'append'; readonly key: string; readonly value: string };

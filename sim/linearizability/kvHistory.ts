@@ -12,7 +12,6 @@ export type KvDefect = 'staleRead' | 'lostAppend' | 'duplicatedAppend';
 export interface KvHistoryOptions {
   readonly seed: number;
   readonly clients: number;
-  /** The total number of operations. */
   readonly operations: number;
   readonly keys: number;
   /** The percentage of operations that never return; half of them take effect. Default 0. */

@@ -20,7 +20,6 @@ export interface Operation<I = unknown, O = unknown> {
   readonly outcome: 'done' | 'notDone' | 'unknown';
 }
 
-/** Whether the operation took effect and returned. */
 export function isDone({ outcome, returned }: Operation): boolean {
   return outcome === 'done' && returned !== undefined;
 }

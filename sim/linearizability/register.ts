@@ -2,7 +2,6 @@
 import type { Model } from './model.js';
 import type { Operation } from './operation.js';
 
-/** The value of a register; null until it is written. */
 export type RegisterValue = string | number | null;
 
 /** An operation on a register. `key` selects one of several. */

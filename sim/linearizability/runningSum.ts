@@ -20,7 +20,6 @@ export const runningSum: Model<number, number | undefined, number> = {
   },
 };
 
-/** An addition or a read. Both may return the sum. */
 export type SumInput = { readonly type: 'add'; readonly value: number } | { readonly type: 'read' };
 
 /** The running sum in the format of history files, where each operation has a type. */

@@ -22,7 +22,6 @@ class StateIds<S, I, O> {
     this.#model = model;
   }
 
-  /** Returns the id of a state. */
   idOf(state: S): number {
     const canonical = this.#model.canonical === undefined ? state : this.#model.canonical(state);
     const existing = this.#ids.get(canonical);
@@ -131,7 +130,6 @@ export type SearchResult<S> =
   /** The search gave up after `states` configurations. */
   | { readonly type: 'full'; readonly states: number };
 
-/** Maximum number of dead ends kept for the explanation. */
 const deadEndsMax = 8;
 
 export class LinearizationSearch<S, I, O> {
@@ -266,7 +264,6 @@ export class LinearizationSearch<S, I, O> {
     return this.#timeline.next(this.#timeline.positionOfCall(operation));
   }
 
-  /** Records the current dead end, which is at least as deep as all earlier ones. */
   #recordDeadEnd(unreachable: number): void {
     if (this.#completedCount > this.#deepestCount) {
       this.#deepestCount = this.#completedCount;
@@ -301,7 +298,6 @@ export class LinearizationSearch<S, I, O> {
   }
 }
 
-/** An operation that took effect and returned. */
 export interface CompletedOperation<I, O> {
   readonly input: I;
   readonly output: O | undefined;
@@ -309,7 +305,6 @@ export interface CompletedOperation<I, O> {
   readonly returned: number;
 }
 
-/** An operation that may or may not have taken effect. */
 export interface UnknownOperation<I> {
   readonly input: I;
   readonly called: number;

@@ -3,7 +3,6 @@
  * operation is unlinked when it is linearized, and relinked when the search backtracks.
  */
 
-/** The call and return times of an operation, in ms. */
 export interface OperationInterval {
   readonly called: number;
   readonly returned: number;
@@ -11,7 +10,6 @@ export interface OperationInterval {
 
 /** Operations keep their given numbers. Positions count calls and returns by time, from 1. */
 export class Timeline {
-  /** The operation at each position. */
   readonly #operations: Int32Array;
   readonly #isReturn: Uint8Array;
   readonly #next: Int32Array;
@@ -92,7 +90,6 @@ export class Timeline {
     this.#unlink(this.#returns[operation]!);
   }
 
-  /** Undoes {@link Timeline.take}. Must be called in reverse order. */
   putBack(operation: number): void {
     this.#link(this.#returns[operation]!);
     this.#link(this.#calls[operation]!);

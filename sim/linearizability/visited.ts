@@ -55,12 +55,10 @@ export class VisitedConfigurations {
     this.#zobrist = new Uint32Array(2 * completedCount).map((_, i) => randomWord(i));
   }
 
-  /** The number of stored configurations. */
   get count(): number {
     return this.#count;
   }
 
-  /** Whether the limit on configurations or on memory is reached. */
   get isFull(): boolean {
     const entryWordsMax = headerWords + this.#completed.length + this.#unknown.length;
     return this.#count >= this.#limit || this.#usedWords + entryWordsMax > wordsMax;
@@ -83,7 +81,6 @@ export class VisitedConfigurations {
     this.#unknown[operation >>> 5]! ^= 1 << (operation & 31);
   }
 
-  /** Whether an unknown operation is in the current configuration. */
   hasUnknown(operation: number): boolean {
     return (this.#unknown[operation >>> 5]! & (1 << (operation & 31))) !== 0;
   }

@@ -18,11 +18,9 @@ export interface OutgoingMessage {
   readonly tellOnArrival: (() => void)[];
 }
 
-/** A duplicate delivery of a message. */
 export interface Duplicate {
   /** Delay after the first delivery, in ms. */
   readonly laterMs: number;
-  /** Called when the duplicate is delivered. */
   readonly arrived: () => void;
 }
 
@@ -36,7 +34,6 @@ export interface ConnectionMessage {
   extraMs: number;
 }
 
-/** One active network fault. */
 export interface NetworkFault {
   /** Whether the link drops all messages. */
   readonly cuts?: (from: number, to: number) => boolean;
@@ -63,7 +60,6 @@ export class ActiveFaults {
     };
   }
 
-  /** Whether no fault is active. */
   get isFair(): boolean {
     return this.#faults.length === 0;
   }

@@ -34,9 +34,7 @@ const retransmitIntervalMs = 20;
 /** The connection breaks once its link has been cut for this long, in ms. */
 const cutTimeoutMs = 200;
 
-/** One end of a connection: a server process or a client. */
 export interface ConnectionEnd {
-  /** Whether this end is still running. */
   readonly isOpen: boolean;
   /** Calls `run` as soon as this end can process input. */
   hear(run: () => void): void;
@@ -60,7 +58,6 @@ export interface SimulatedConnectionOptions {
   readonly onEnded?: (() => void) | undefined;
 }
 
-/** The messages in flight in one direction, in order. */
 interface Direction {
   readonly from: number;
   readonly to: number;
@@ -125,7 +122,6 @@ export class SimulatedConnection implements ForwardStream {
     this.#pending.settleAll(transportResponses.streamEnded);
   }
 
-  /** Breaks the connection, and notifies the dialer if it is still running. */
   end(): void {
     if (this.#isBroken) return;
     this.#isBroken = true;
@@ -187,7 +183,6 @@ export class SimulatedConnection implements ForwardStream {
     if (!this.#options.onRequest(forwarded)) answer(transportResponses.noHandler);
   }
 
-  /** Runs the `whenGone` callbacks, unless the server has died. */
   #notifyGone(): void {
     const whenGone = [...this.#goneCallbacks.values()];
     this.#goneCallbacks.clear();

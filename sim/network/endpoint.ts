@@ -12,7 +12,6 @@ export class Endpoint implements ConnectionEnd {
   readonly clients$ = new Subject<Forwarded>();
   /** Calls `run` as soon as the process can handle input. */
   readonly hear: (run: () => void) => void;
-  /** The inbound connections. */
   readonly connections: SimulatedConnection[] = [];
   isOpen = false;
   /** The peer checks of this process; undefined until the endpoint opens. */
@@ -22,7 +21,6 @@ export class Endpoint implements ConnectionEnd {
     this.hear = hear;
   }
 
-  /** Stops sending and receiving, and breaks the inbound connections. */
   close(): void {
     this.isOpen = false;
     for (const connection of this.connections.splice(0)) connection.end();

@@ -14,15 +14,11 @@ export interface HandshakesOptions {
   readonly clock: VirtualClock;
   readonly activeFaults: ActiveFaults;
   readonly ids: readonly ServerId[];
-  /** The current endpoint of each server. */
   readonly endpoints: readonly (Endpoint | undefined)[];
 }
 
 export class Handshakes {
-  /**
-   * Whether handshakes report new store ids to the servers, which persist them. If false, all
-   * servers share one table of store ids.
-   */
+  /** Whether servers learn and persist store ids from handshakes, instead of sharing one table. */
   areTold = false;
   readonly #options: HandshakesOptions;
   readonly #stores: StoreIds = new Map();

@@ -19,7 +19,6 @@ import { Handshakes } from './handshakes.js';
 /** Minimum latency, in ms. Up to 1 ms of jitter is added. */
 const latencyMs = 1;
 
-/** A delivered or lost message, as reported to listeners. */
 export interface MessageTransit {
   readonly from: number;
   readonly to: number;
@@ -27,13 +26,11 @@ export interface MessageTransit {
   readonly sentAt: number;
 }
 
-/** An encoded message in flight. */
 interface InFlightMessage {
   readonly from: number;
   readonly to: number;
   readonly bytes: Uint8Array;
   readonly sentAt: number;
-  /** The store id of the sender. */
   readonly storeId: string;
   readonly tellOnArrival: readonly (() => void)[];
 }
@@ -51,11 +48,8 @@ export class Network {
   readonly #writer = new ByteWriter();
   /** Calls `deliver` as soon as the receiving process can handle input. */
   readonly #dispatch: (to: number, deliver: () => void) => void;
-  /** Called before each delivery. */
   onDelivery: ((transit: MessageTransit) => void) | undefined;
-  /** Called for each lost message. */
   onLoss: ((transit: MessageTransit) => void) | undefined;
-  /** Called when a message cannot be decoded. */
   onUnreadable: ((from: number, reason: string) => void) | undefined;
   #sendListeners: { matches(message: Message): boolean; listener(from: number): void }[] = [];
   #lostCount = 0;
@@ -143,7 +137,6 @@ export class Network {
     this.#sendListeners.push({ matches, listener });
   }
 
-  /** Closes the endpoint of a server that was killed. */
   disconnect(server: number): void {
     this.#endpoints[server]?.close();
   }
@@ -238,7 +231,6 @@ export class Network {
     this.#clock.schedule(ms, () => this.#arrive(inFlight));
   }
 
-  /** Decodes a message, or reports it as unreadable and returns undefined. */
   #decode(from: number, bytes: Uint8Array): Message | undefined {
     try {
       return decodeMessage(new ByteReader(bytes), this.#ids[from]!);

@@ -15,7 +15,6 @@ export class PeerVerifier {
   readonly #onNewPeer: (serverId: ServerId, storeId: string) => void;
   #reach: Reach | undefined;
 
-  /** `onNewPeer` is called the first time that a peer is seen. */
   constructor(
     { storeId, serverId }: Pick<TransportOptions, 'storeId' | 'serverId'>,
     stores: StoreIds,
@@ -32,7 +31,6 @@ export class PeerVerifier {
     this.#reach = reach;
   }
 
-  /** Whether the server with this store id is an acceptable peer. */
   accepts(serverId: ServerId, storeId: string): boolean {
     const reach = this.#reach;
     if (reach !== undefined && !Object.hasOwn(reach.servers, serverId)) return false;
@@ -40,14 +38,12 @@ export class PeerVerifier {
     return expectedStoreId === undefined || expectedStoreId === storeId;
   }
 
-  /** Records the store id of an accepted peer. */
   meet(serverId: ServerId, storeId: string): void {
     if (this.#stores.has(serverId)) return;
     this.#stores.set(serverId, storeId);
     this.#onNewPeer(serverId, storeId);
   }
 
-  /** Whether the log records the server as removed. */
   knowsRemoved(serverId: ServerId): boolean {
     return this.#reach?.retired.includes(serverId) === true;
   }

@@ -18,7 +18,6 @@ export interface Clerk {
   append(key: string, value: string): Task<KvValue>;
 }
 
-/** Creates a clerk that performs its operations with `call`. */
 export function clerkOf(call: (input: KvInput) => Task<KvValue>): Clerk {
   return {
     get: (key) => call({ type: 'get', key }),
@@ -51,7 +50,6 @@ export class Clerks {
     return this.#lab.finish(task, withinMs);
   }
 
-  /** Asserts that the clerk reads `expected` from `key`. */
   checkValue(clerk: Clerk, key: string, expected: string): void {
     const value = this.perform(clerk.get(key));
     assertThat(value === expected, `${key} is ${value}, not ${expected}`);

@@ -100,7 +100,6 @@ function playRound(lab: Lab, options: RoundOptions, clients: readonly Clerk[]): 
 interface ClientState {
   readonly clerk: Clerk;
   readonly client: number;
-  /** The number of tokens that each client has appended. */
   readonly appended: number[];
   readonly round: { readonly isOver: boolean };
 }
@@ -279,7 +278,6 @@ const snapshotSize: Scenario = {
   },
 };
 
-/** Records the size of the largest snapshot that any server takes. */
 function watchSnapshots(lab: Lab, largest: { bytes: number }): void {
   lab.checkOneLeader();
   for (const server of lab.numbers) {
@@ -315,12 +313,7 @@ export const kvScenarios: readonly Scenario[] = [
   clerkRounds('K12', 'SnapshotRecover', { clients: 1, restarts, snapshots }),
   clerkRounds('K13', 'SnapshotRecoverManyClients', { clients: 20, restarts, snapshots }),
   clerkRounds('K14', 'SnapshotUnreliable', { clients: 5, unreliable, snapshots }),
-  clerkRounds('K15', 'SnapshotUnreliableRecover', {
-    clients: 5,
-    unreliable,
-    restarts,
-    snapshots,
-  }),
+  clerkRounds('K15', 'SnapshotUnreliableRecover', { clients: 5, unreliable, restarts, snapshots }),
   clerkRounds('K16', 'SnapshotUnreliableRecoverConcurrentPartition', {
     clients: 5,
     unreliable,

@@ -6,10 +6,7 @@ import type { Task } from './lab/task.js';
 import type { Scenario } from './scenario.js';
 import * as snapshotting from './snapshotting.js';
 
-/**
- * A leader is elected, all servers agree on the term, and the term does not change. The labs only
- * warn about a term change; here it is a failure.
- */
+/** A leader is elected and all servers keep its term. The labs only warn if the term changes. */
 const initialElection: Scenario = {
   row: 'R1',
   name: 'InitialElection',
@@ -469,12 +466,7 @@ const unreliableAgree: Scenario = {
 };
 
 /** Every command that a client saw committed is in the final log. */
-const reliableChurn: Scenario = {
-  row: 'R20',
-  name: 'ReliableChurn',
-  servers: 5,
-  run: churn,
-};
+const reliableChurn: Scenario = { row: 'R20', name: 'ReliableChurn', servers: 5, run: churn };
 
 /** Like `reliableChurn`, over an unreliable network. */
 const unreliableChurn: Scenario = {

@@ -3,6 +3,5 @@ import type { Lab } from './lab/lab.js';
 import type { LabSettings } from './lab/labSettings.js';
 
 export interface Scenario extends LabSettings {
-  /** Throws `ScenarioFailed` if an assertion fails. */
   run(lab: Lab): void;
 }

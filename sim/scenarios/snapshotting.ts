@@ -109,7 +109,6 @@ function agreeOnRandomCommand(lab: Lab, servers: number): number {
   return lab.agreeOn(lab.draw(2 ** 31), servers, true);
 }
 
-/** Returns a random count from 5 to 14. */
 function randomCommandCount(lab: Lab): number {
   return snapshotEvery / 2 + lab.draw(snapshotEvery);
 }

@@ -62,10 +62,7 @@ export class LocalTime {
     };
   }
 
-  /**
-   * Converts a local duration to virtual ms. Rounds up to 1/1,024 ms, so that a timer for a tiny
-   * remainder still advances the clock.
-   */
+  /** Converts local to virtual ms, rounding up to 1/1,024 so that tiny timers advance the clock. */
   toVirtualMs(ms: number): number {
     for (const { amount, mattered } of this.#drifts) if (amount() !== 0) mattered();
     return Math.ceil((ms / this.#rate) * 1_024) / 1_024;

@@ -1,7 +1,4 @@
-/**
- * Decides when a simulated process does its work: immediately, after a delay while it is slowed, or
- * on resumption while it is paused.
- */
+/** Schedules a simulated process's work: at once, late while slowed, or after a pause ends. */
 
 import type { Heal } from '../faults/heal.js';
 import {
@@ -12,10 +9,7 @@ import {
 } from '../faults/overlappingFaults.js';
 import type { VirtualClock } from './virtualClock.js';
 
-/**
- * The kinds of work, in the order in which a paused process resumes them: unsent messages, expired
- * timers, then the inputs that arrived meanwhile.
- */
+/** Kinds of work, in resume order: unsent messages, expired timers, then queued inputs. */
 const taskKinds = ['outputs', 'timers', 'inputs'] as const;
 
 type TaskKind = (typeof taskKinds)[number];
@@ -62,7 +56,6 @@ export class ProcessScheduler {
     else run();
   }
 
-  /** Drops all tasks of a process that has died. */
   dropTasks(): void {
     this.#incarnation++;
     this.#queues = emptyQueues();

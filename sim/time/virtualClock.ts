@@ -1,6 +1,5 @@
 /** Virtual time: a discrete-event queue whose clock jumps from one event to the next. */
 
-/** A scheduled callback. */
 export interface ScheduledEvent {
   /** Due time, in virtual ms. */
   readonly at: number;
@@ -21,17 +20,14 @@ export class VirtualClock {
   #scheduledCount = 0;
   readonly #heap: ScheduledEvent[] = [];
 
-  /** The current time, in virtual ms since the start. */
   get nowMs(): number {
     return this.#nowMs;
   }
 
-  /** The number of events scheduled so far. */
   get scheduled(): number {
     return this.#scheduledCount;
   }
 
-  /** The due time of the next event, if any. */
   get nextMs(): number | undefined {
     this.#dropCancelled();
     return this.#heap[0]?.at;

@@ -1,7 +1,4 @@
-/**
- * The anomalies of a transaction history, named after Adya. The first four concern single reads.
- * The others are cycles in the dependency graph.
- */
+/** Anomalies, named after Adya. The first four concern single reads; the others are cycles. */
 export type AnomalyName =
   /** A transaction contradicts itself. */
   | 'internal inconsistency'

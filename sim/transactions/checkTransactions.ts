@@ -66,7 +66,6 @@ function classifyAntiDependencies(cycle: readonly WitnessStep[]): AnomalyName {
   return isFork ? 'long fork' : 'anti-dependency cycle';
 }
 
-/** Converts a cycle into its transactions, skipping the auxiliary nodes. */
 function witnessOf(graph: Graph, cycle: readonly CycleStep[]): readonly WitnessStep[] {
   return cycle.flatMap(({ node, edge }): WitnessStep[] => {
     if (node >= graph.transactions) return [];

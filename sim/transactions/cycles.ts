@@ -1,7 +1,6 @@
 /** Finds the shortest cycle in a dependency graph, restricted to chosen edge kinds. */
 import { edgeKind, type Graph, isAuxiliaryEdge } from './graph.js';
 
-/** A node of a cycle, and the edge that leaves it. */
 export interface CycleStep {
   readonly node: number;
   readonly edge: number;

@@ -116,7 +116,6 @@ function addTime(edges: Edges, history: readonly Transaction[], first: number): 
   return first + endedCount;
 }
 
-/** Converts the edge list into compressed sparse rows. */
 function toSparseRows({ from, to, kinds, keyIndexes }: Edges, nodes: number) {
   const starts = new Int32Array(nodes + 1);
   for (const node of from) starts[node + 1]!++;

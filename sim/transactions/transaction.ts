@@ -1,7 +1,4 @@
-/**
- * List-append transactions, as clients observed them. A read of a list reveals all earlier appends
- * and their order.
- */
+/** List-append transactions as clients saw them. A read reveals all earlier appends, in order. */
 import { isDone, type Operation } from '../linearizability/operation.js';
 
 export type ListStep =

@@ -34,7 +34,6 @@ export type ActivityExecutor = (
 
 export type ActivityOutcome = { readonly output: unknown } | { readonly error: unknown };
 
-/** Delay before a failed proposal is retried. */
 const retryDelayMs = 100;
 
 interface RunningActivity {
@@ -126,7 +125,6 @@ export class ActivityRunner {
     });
   }
 
-  /** Schedules another attempt to claim activities. */
   #scheduleClaim(): void {
     if (this.#isStopped) return;
     this.#cancelRetry ??= this.#leaderContext.clock.schedule(retryDelayMs, () => {

@@ -5,13 +5,11 @@ import type { Activity, Instance } from '../state/instance.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import type { SettleCommand } from './systemCommand.js';
 
-/** An activity and the instance that invoked it. */
 export interface PendingActivity {
   readonly instance: Instance;
   readonly activity: Activity;
 }
 
-/** Looks up an activity by number. Returns undefined if it has ended. */
 export function findPendingActivity(
   store: InstanceStore,
   number: number,
@@ -22,10 +20,7 @@ export function findPendingActivity(
   return { instance, activity: instance.activities.find((other) => other.number === number)! };
 }
 
-/**
- * Assigns activities to the leader of `term` and returns them. Skips those that have ended or were
- * already claimed in this term.
- */
+/** Claims activities for `term` and returns them, except those ended or already claimed in it. */
 export function claimActivities(
   store: InstanceStore,
   numbers: readonly number[],
@@ -45,7 +40,6 @@ export function claimActivities(
   });
 }
 
-/** Builds XState's done or error event for the invocation with this id. */
 export function outcomeEvent(id: string, { output, error }: SettleCommand): EventObject {
   const done = { type: `xstate.done.actor.${id}`, output: unpack(output, 'output'), actorId: id };
   const failed = { type: `xstate.error.actor.${id}`, error: unpack(error, 'error'), actorId: id };

@@ -1,7 +1,4 @@
-/**
- * System commands: log entries other than events, proposed by the leader or an operator. The field
- * `duty` is their type tag in the log.
- */
+/** System commands: log entries from the leader or an operator, tagged by the field `duty`. */
 import type { Packed } from '../packing/pack.js';
 
 export type SystemCommand =
@@ -26,7 +23,6 @@ export interface OperatorCommand {
   readonly key: string;
 }
 
-/** The outcome of an activity. */
 export interface SettleCommand {
   readonly duty: 'settle';
   readonly number: number;

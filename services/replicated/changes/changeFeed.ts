@@ -1,7 +1,4 @@
-/**
- * Serves the long polls of remote watchers: returns an instance's changes after a version, or its
- * current state if those changes have been dropped.
- */
+/** Serves long polls: an instance's changes after a version, or its state if they were dropped. */
 import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import type { InstanceUpdate, Unsubscribe } from './watchable.js';
@@ -13,7 +10,6 @@ export interface ChangeSource {
   readonly store: InstanceStore;
   /** The version of the machines to tag responses with. */
   readonly releaseTag: ReleaseTag;
-  /** Returns the current state of an instance. */
   updateOf(address: string): InstanceUpdate;
 }
 

@@ -11,7 +11,6 @@ import { parseState } from '../packing/packedState.js';
 import { limits } from '../sandbox/limits.js';
 import type { InstanceChange } from '../state/instanceCommand.js';
 
-/** One change to an instance, as a step produces it. */
 export interface Change {
   readonly address: string;
   /** The number of this change among the changes to all instances. */
@@ -23,14 +22,12 @@ export interface Change {
   readonly rejected?: { readonly event: EventObject; readonly error: Error } | undefined;
 }
 
-/** A change in serialized form. */
 interface StoredChange extends Pick<Change, 'address' | 'version' | 'text'> {
   /** `emitted` and `rejected` as JSON. Most changes have neither. */
   readonly eventsJson: string | undefined;
   readonly length: number;
 }
 
-/** The requested changes, or a prefix of them. */
 export interface ChangeBatch {
   readonly changes: readonly InstanceChange[];
   /** True if more changes follow. */
@@ -39,10 +36,8 @@ export interface ChangeBatch {
 
 export class ChangeRing {
   #changes: StoredChange[] = [];
-  /** The position of the oldest retained change. */
   #oldestIndex = 0;
   #totalLength = 0;
-  /** Every change after this version is retained. */
   #retainedAfter = 0;
 
   /** The number of retained changes, and their total length in characters. */

@@ -43,7 +43,6 @@ const watchRetryDelayMs = 1_000;
 /** The callbacks run in a later event-loop tick, never while entries are being applied. */
 export interface Subscriber {
   onUpdate(update: InstanceUpdate): void;
-  /** Called when the connection has stopped. No updates follow. */
   onStopped(error: RaftError): void;
 }
 

@@ -6,7 +6,6 @@ import type { ReleaseTag } from '../state/instanceCommand.js';
 /** Cancels a subscription. Idempotent. */
 export type Unsubscribe = () => void;
 
-/** A notification of an instance's new state. */
 export interface InstanceUpdate extends ReleaseTag {
   /** The number of this change among the changes to all instances. */
   readonly version: number;

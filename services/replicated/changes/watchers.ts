@@ -12,7 +12,6 @@ export class Watchers {
   readonly recent = new ChangeRing();
   readonly #byAddress = new Map<string, Set<ChangeListener>>();
 
-  /** Subscribes `listener` to the future changes of an instance. */
   add(address: string, listener: ChangeListener): Unsubscribe {
     const listeners = this.#byAddress.get(address) ?? new Set();
     this.#byAddress.set(address, listeners);

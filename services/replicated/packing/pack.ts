@@ -148,7 +148,6 @@ function isPlainObject(value: object): boolean {
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-/** Throws if `depth` exceeds `max`. */
 function assertDepth(path: string, depth: number, max: number): void {
   if (depth <= max) return;
   const problem = `nested deeper than ${max}, or circular; flatten it`;

@@ -61,7 +61,6 @@ export function stringifyState(state: PackedState): string {
   throw new Error(`a state of ${text.length} characters: stateLengthMax is ${stateLengthMax}`);
 }
 
-/** The inverse of `stringifyState`. */
 export function parseState(text: string): PackedState {
   return JSON.parse(text) as PackedState;
 }
@@ -76,7 +75,6 @@ export function packError(error: unknown): Packed {
   return { name, message, ...(typeof code === 'string' ? { code } : {}) };
 }
 
-/** Rebuilds an Error from the result of `packError`. */
 export function unpackError(packed: unknown): Error {
   if (packed instanceof Error) return packed;
   if (typeof packed === 'string') return new Error(packed);

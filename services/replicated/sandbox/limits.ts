@@ -8,7 +8,6 @@ export const limits = {
   activitiesPerInstanceMax: 256,
   /** Maximum number of activities that the leader runs concurrently. The others wait. */
   activitiesAtOnceMax: 256,
-  /** Maximum delay of a timer: a thousand years. */
   delayMsMax: 1_000 * 365 * 24 * 60 * 60 * 1_000,
   bigintDigitsMax: 10_000,
   /** Maximum number of transitions that one event may trigger. */

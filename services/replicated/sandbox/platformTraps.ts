@@ -70,7 +70,6 @@ declare const process: { readonly env: { readonly NODE_ENV?: string } };
 /** Cached, because reading the environment takes longer than a step. */
 const inDevelopment = isDevelopment();
 
-/** True unless NODE_ENV is `production`. */
 function isDevelopment(): boolean {
   // Browser bundlers replace this exact expression. Without a bundler, `process` may not exist.
   try {
@@ -170,7 +169,6 @@ export function areTrapsEnabled(
 /** Marks a property that was inherited rather than own before the trap replaced it. */
 const inherited = Symbol('inherited');
 
-/** Runs `step` with the traps installed. */
 export function withTraps<T>(step: () => T): T {
   const originals = replacements.map(({ holder, name }) =>
     Object.hasOwn(holder, name) ? holder[name] : inherited,

@@ -1,7 +1,4 @@
-/**
- * An instance: the state of one replicated machine under one key. Instances are immutable, so
- * snapshots share them without copying.
- */
+/** An instance: one replicated machine's state under one key. Immutable, so snapshots share it. */
 import type { Packed } from '../packing/pack.js';
 
 /** A delayed event, or the scheduled removal of a final instance. */
@@ -18,9 +15,7 @@ export interface Timer {
 
 /** A side effect that an instance has invoked and the leader runs. */
 export interface Activity {
-  /** The invocation id in the machine. */
   readonly id: string;
-  /** The `src` of the invocation. */
   readonly source: string;
   readonly input?: Packed;
   /** A unique, increasing sequence number, shared with timers. */
@@ -49,10 +44,7 @@ export interface Instance {
   readonly activities: readonly Activity[];
   /** Set only while the instance is failed. */
   readonly failure?: InstanceFailure | undefined;
-  /**
-   * The error that made the instance fail on this server. Excluded from the digest, because error
-   * messages differ between JavaScript engines.
-   */
+  /** Why the instance failed. Not in the digest: error messages differ between engines. */
   readonly reason?: Packed | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
@@ -66,7 +58,6 @@ export interface StateDigest {
   readonly high: number;
 }
 
-/** The digest of the empty set. */
 export const emptyDigest: StateDigest = { low: 0, high: 0 };
 
 export function addDigests(a: StateDigest, b: StateDigest): StateDigest {
@@ -77,7 +68,6 @@ export function subtractDigests(a: StateDigest, b: StateDigest): StateDigest {
   return { low: (a.low - b.low) | 0, high: (a.high - b.high) | 0 };
 }
 
-/** Formats a digest as 16 hexadecimal digits. */
 export function formatDigest({ low, high }: StateDigest): string {
   return [high, low].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('');
 }
@@ -108,7 +98,6 @@ export function addressOf(machine: string, key: string): string {
   return `${machine}/${key}`;
 }
 
-/** The inverse of `addressOf`. */
 export function parseAddress(address: string): { readonly machine: string; readonly key: string } {
   const slash = address.indexOf('/');
   return { machine: address.slice(0, slash), key: address.slice(slash + 1) };

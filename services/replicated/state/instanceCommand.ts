@@ -37,7 +37,6 @@ export interface InstanceQuery {
   readonly after?: number;
 }
 
-/** One change to an instance. */
 export interface InstanceChange {
   readonly version: number;
   /** Absent if the instance was removed. */

@@ -11,7 +11,6 @@ export interface FrozenInstanceStore {
   readonly rules: number;
 }
 
-/** The next state of an instance, before it gets a version and a digest. */
 export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
   /** The highest timer or activity number assigned so far. */
   readonly lastNumber: number;
@@ -25,7 +24,6 @@ const initialCounters: StoreCounters = { version: 0, lastNumber: 0, release: 0, 
 export class InstanceStore {
   readonly #table = new InstanceTable();
   readonly #queue = new TimerQueue();
-  /** The activities that are waiting or running. */
   readonly activities = new ActivityIndex();
   /** The log's version of the machines; 0 before its first command. */
   release: number;
@@ -56,7 +54,6 @@ export class InstanceStore {
     return this.#version;
   }
 
-  /** The highest timer or activity number assigned so far. */
   get lastNumber(): number {
     return this.#lastNumber;
   }
@@ -69,19 +66,16 @@ export class InstanceStore {
     return this.#table.get(address);
   }
 
-  /** Read-only access to the table. */
   get table(): Pick<InstanceTable, 'instances' | 'pagesFrom'> {
     return this.#table;
   }
 
-  /** Returns the timer with the earliest deadline, and its instance. */
   earliestTimer(): { readonly instance: Instance; readonly timer: Timer } | undefined {
     const pending = this.#queue.earliest;
     if (pending === undefined) return undefined;
     return { instance: this.#table.get(pending.address)!, timer: pending.timer };
   }
 
-  /** Stores a new or changed instance under the next version. */
   change({ lastNumber, ...fields }: NextInstance): Instance {
     this.#lastNumber = lastNumber;
     const instance = createInstance({ ...fields, version: ++this.#version });
@@ -89,7 +83,6 @@ export class InstanceStore {
     return instance;
   }
 
-  /** Removes one timer from an instance. */
   forget(instance: Instance, timer: Timer): Instance {
     const timers = instance.timers.filter((other) => other !== timer);
     return this.change({ ...instance, timers, lastNumber: this.#lastNumber });
@@ -143,12 +136,10 @@ export class ActivityIndex {
     return this.#addresses.get(number);
   }
 
-  /** The numbers of all activities, in this server's insertion order. */
   numbers(): Iterable<number> {
     return this.#addresses.keys();
   }
 
-  /** Replaces the activities of `before` with those of `after`. */
   change(before: Instance | undefined, after: Instance | undefined): void {
     const oldActivities = before?.activities ?? [];
     const newActivities = after?.activities ?? [];

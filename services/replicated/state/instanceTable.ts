@@ -1,7 +1,4 @@
-/**
- * A copy-on-write map from address to instance. `freeze` takes constant time; afterwards each page
- * is copied on its first write.
- */
+/** A copy-on-write map of instances: after `freeze`, each page is copied on its first write. */
 import {
   addDigests,
   emptyDigest,
@@ -19,7 +16,6 @@ interface Page {
   readonly instances: Map<string, Instance>;
 }
 
-/** An immutable view of the table. Its iteration order is deterministic. */
 export interface FrozenTable {
   readonly size: number;
   readonly digest: StateDigest;
@@ -46,7 +42,6 @@ export class InstanceTable {
     return this.#pages[pageOf(address)]?.instances.get(address);
   }
 
-  /** Inserts or replaces the instance at its address. */
   put(instance: Instance): void {
     const page = this.#writablePage(pageOf(instance.address));
     const before = page.get(instance.address);
@@ -56,7 +51,6 @@ export class InstanceTable {
     this.#digest = addDigests(this.#digest, instance.digest);
   }
 
-  /** Removes the instance, if it is present. */
   remove({ address, digest }: Instance): void {
     if (!this.#writablePage(pageOf(address)).delete(address)) return;
     this.#size--;

@@ -7,7 +7,6 @@
  */
 import type { Instance, Timer } from './instance.js';
 
-/** A timer and the address of its instance. */
 export interface QueuedTimer {
   readonly address: string;
   readonly timer: Timer;
@@ -21,12 +20,10 @@ export class TimerQueue {
     return this.#heap.length;
   }
 
-  /** The timer that fires next. */
   get earliest(): QueuedTimer | undefined {
     return this.#heap[0];
   }
 
-  /** Replaces the timers of `before` with those of `after`. */
   change(before: Instance | undefined, after: Instance | undefined): void {
     const oldTimers = before?.timers ?? [];
     const newTimers = after?.timers ?? [];

@@ -6,21 +6,16 @@ import { type ActivityWork, activityFunctionOf } from '../activities/activity.js
 export type Work = ActivityWork;
 
 export interface MachineInvocation {
-  /** The id of the invoking state. */
   readonly state: string;
   readonly id: string;
-  /** The name under which the machine looks up the actor. */
   readonly source: string;
   /** The activity's function; undefined if the actor is not an activity. */
   readonly work: Work | undefined;
-  /** The invoked actor logic. */
   readonly logic: unknown;
-  /** True if the actor has no implementation. */
   readonly isMissing: boolean;
   readonly systemId: string | undefined;
 }
 
-/** Returns the invocations of all states of a machine. */
 export function invocationsOf(machine: AnyStateMachine): readonly MachineInvocation[] {
   return invocationsUnder(machine.root, implementationsOf(machine).actors);
 }

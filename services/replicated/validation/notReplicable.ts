@@ -1,7 +1,6 @@
 /** The error for machines that cannot be replicated. */
 import { RaftError } from '../../../actors/raftError.js';
 
-/** One problem in a machine. */
 export interface Finding {
   /** The name under which the machine is replicated. */
   readonly machine: string;

@@ -36,7 +36,6 @@ const forbiddenActions: Readonly<Record<string, readonly [reason: string, remedy
   [builtInActionTypes.log]: ['every server would log it, and again at each replay', emitInstead],
 };
 
-/** Returns all problems of `machine`, which is to be replicated as `name`. */
 export function validateMachine(name: string, machine: AnyStateMachine): readonly Finding[] {
   return new MachineValidator(name, machine).findings;
 }

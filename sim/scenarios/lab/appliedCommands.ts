@@ -19,7 +19,6 @@ export class AppliedCommands implements Watch {
   readonly #isCounting: boolean;
   /** Called after a server has applied its `count`th command. */
   readonly #onCommand: (server: ServerId, count: number) => void;
-  /** The applied entries, by log index. */
   readonly #entries: Entry[] = [];
   /** The number of commands up to each log index. */
   readonly #counts: number[] = [0];
@@ -38,7 +37,6 @@ export class AppliedCommands implements Watch {
     return [...this.#lastIndex.keys()].filter((id) => this.appliedBy(id) >= index).length;
   }
 
-  /** Returns the number of commands that a server has applied. */
   appliedBy(server: ServerId): number {
     return this.countAt(this.#lastIndex.get(server) ?? 0);
   }
@@ -54,12 +52,10 @@ export class AppliedCommands implements Watch {
     return entry === undefined ? undefined : jsonCodec.decode(entry.bytes);
   }
 
-  /** All applied commands, in order. */
   get commands(): readonly unknown[] {
     return this.#commands.map(({ bytes }) => jsonCodec.decode(bytes));
   }
 
-  /** The number of applied commands. */
   get count(): number {
     return this.#commands.length;
   }

@@ -6,7 +6,6 @@ import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioFailed.js';
 import type { Task } from './task.js';
 
-/** Lets an operation be completed in place. */
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 export class CallHistory {

@@ -1,7 +1,4 @@
-/**
- * The test harness of the MIT 6.824 labs, on a simulated cluster. Method names follow the original.
- * A failed assertion throws `ScenarioFailed`.
- */
+/** The MIT 6.824 labs' test harness, with its method names. Assertions throw `ScenarioFailed`. */
 import { LabCluster } from './labCluster.js';
 import { assertThat, ScenarioFailed } from './scenarioFailed.js';
 import type { Task } from './task.js';
@@ -88,13 +85,11 @@ export class Lab extends LabCluster {
     throw new ScenarioFailed(`fewer than ${servers} servers have applied anything at ${index}`);
   }
 
-  /** Asserts that no server has applied this index. */
   checkUncommitted(index: number): void {
     const count = this.applied.serversAt(index);
     assertThat(count === 0, `${count} servers have applied something at ${index}`);
   }
 
-  /** Asserts that no server's Raft state exceeds `bytesMax`. */
   checkRaftState(bytesMax: number): void {
     for (const server of this.numbers) {
       const bytes = this.raftStateBytes(server);

@@ -31,7 +31,6 @@ const countingMachine = fromReducer<number, unknown, number>({
   apply: (count) => ({ state: count + 1, result: count + 1 }),
 });
 
-/** The lab index and term that a leader assigned to a command. */
 export interface AcceptedCommand {
   readonly index: number;
   readonly term: number;
@@ -90,7 +89,6 @@ export class LabCluster extends LabTime {
 
   // ---- Faults
 
-  /** The numbers of all servers. */
   get numbers(): readonly number[] {
     return this.#hosts.map(({ number }) => number);
   }
@@ -108,7 +106,6 @@ export class LabCluster extends LabTime {
     return this.#crashes[server] === undefined;
   }
 
-  /** Isolates these servers. */
   disconnect(...servers: readonly number[]): void {
     for (const server of servers)
       this.#isolations[server] ??= this.simulation.begin({ kind: 'isolate', server });
@@ -194,7 +191,6 @@ export class LabCluster extends LabTime {
     return { index: this.#labIndex(actor, position.index), term: position.term };
   }
 
-  /** Like `start`, but asserts that the server accepts the command. */
   mustStart(server: number, command: unknown): AcceptedCommand {
     const started = this.start(server, command);
     assertThat(started !== undefined, `leader ${server} refused ${String(command)}`);
@@ -222,7 +218,6 @@ export class LabCluster extends LabTime {
     return entries.reduce((sum, entry) => sum + entryRecordBytes(entry), writer.finish().length);
   }
 
-  /** Returns the total size of the snapshots on a server's disk. */
   snapshotBytes(server: number): number {
     let sum = 0;
     for (const [commandId, { length }] of this.#hosts[server]!.disk.image()) {

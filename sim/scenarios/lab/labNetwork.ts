@@ -48,7 +48,6 @@ export function reorderingNetwork(seed: number): NetworkFault {
   };
 }
 
-/** Whether this message type is a request rather than a response. */
 export function isRequest(type: string): boolean {
   return type.endsWith('Request');
 }

@@ -8,11 +8,9 @@ export interface LabSettings {
   /** The name of the test in the labs. */
   readonly name: string;
   readonly servers: number;
-  /** Overrides of the default server settings. */
   readonly settings?: Partial<Settings>;
   /** Size of a log segment, at least 2 KiB. Default 256 KiB. */
   readonly segmentBytes?: number;
-  /** Whether the network is unreliable from the start. */
   readonly unreliable?: boolean;
   /** Each server takes a snapshot when the index of its next command is a multiple of this. */
   readonly snapshotEvery?: number;

@@ -17,14 +17,12 @@ export abstract class LabTime {
     this.clock = clock;
   }
 
-  /** Throws if an invariant has been violated. */
   abstract checkLaws(): void;
 
   get nowMs(): number {
     return this.clock.nowMs;
   }
 
-  /** Runs the simulation for `ms` virtual ms. */
   sleep(ms: number): void {
     const { clock } = this;
     const deadlineMs = clock.nowMs + ms;

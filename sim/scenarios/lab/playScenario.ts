@@ -23,7 +23,6 @@ export interface ScenarioResult {
   /** The number of messages and bytes sent between servers. */
   readonly messages: number;
   readonly bytes: number;
-  /** The number of applied commands. */
   readonly commands: number;
   readonly digest: string;
 }

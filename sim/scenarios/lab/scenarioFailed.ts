@@ -8,7 +8,6 @@ export class ScenarioFailed extends Error {
   }
 }
 
-/** Throws {@link ScenarioFailed} with `message` unless `condition` is true. */
 export function assertThat(
   condition: boolean,
   message: string | (() => string),

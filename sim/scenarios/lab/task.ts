@@ -6,7 +6,6 @@ export type Pause = number | ((resume: () => void) => void);
 
 export type Task<T = void> = Generator<Pause, T, void>;
 
-/** The handle of a started task. */
 export interface TaskHandle {
   readonly isOver: boolean;
 }

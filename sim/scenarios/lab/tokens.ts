@@ -9,7 +9,6 @@ export function token(client: number, sequence: number): string {
   return `x ${client} ${sequence} y`;
 }
 
-/** Appends `count` tokens of a client sequentially. */
 export function* appendTokens(clerk: Clerk, client: number, key: string, count: number): Task {
   for (let i = 0; i < count; i++) yield* clerk.append(key, token(client, i));
 }
