@@ -13,14 +13,18 @@ import { SequenceMap } from '../pending/sequenceMap.js';
 import type { Cancel } from '../time/clock.js';
 import { checkFeatureLevels } from '../transport/requestLevels.js';
 import type { ForwardAnswer, ForwardRequest, ForwardStream } from '../transport/transport.js';
-import { ForwardedResults } from './forwardedResults.js';
 import {
   type Backpressure,
   backpressureOf,
   QueryEvaluator,
   withResultLimit,
 } from './queryEvaluator.js';
-import { needsNoLeader, RequestHandler, type RequestHandlerOptions } from './requestHandler.js';
+import {
+  ForwardedResults,
+  needsNoLeader,
+  RequestHandler,
+  type RequestHandlerOptions,
+} from './requestHandler.js';
 
 export interface RouterOptions extends Omit<RequestHandlerOptions, 'queries'> {
   /**

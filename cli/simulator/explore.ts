@@ -3,9 +3,8 @@
  * a shortest counterexample if one violates an invariant.
  */
 import process from 'node:process';
-import type { Bounds } from '../../sim/explore/bounds.js';
-import { type Exploration, explore as search } from '../../sim/explore/explore.js';
-import { PrefixError } from '../../sim/explore/prefix.js';
+import { type Exploration, PrefixError, explore as search } from '../../sim/explore/explore.js';
+import type { Bounds } from '../../sim/explore/stateSpace.js';
 import { CliError } from '../cliError.js';
 import { inputText } from '../inputFile.js';
 import { LinesInPlace } from '../terminal/linesInPlace.js';

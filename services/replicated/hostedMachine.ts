@@ -21,8 +21,8 @@ import { type PackedState, packSnapshot, resolveSnapshot } from './packing/packe
 import { limits } from './sandbox/limits.js';
 import { areTrapsEnabled, NotDeterministic, withTraps } from './sandbox/platformTraps.js';
 import type { Activity } from './state/instance.js';
-import { invocationsOf, type Work } from './validation/invocations.js';
 import { type StepContext, withStepContext } from './validation/stepContext.js';
+import { invocationsOf, type Work } from './validation/validateMachine.js';
 
 export interface HostedMachineOptions {
   readonly name: string;

@@ -15,8 +15,12 @@ import {
   type StateMachine,
 } from '../../actors/applying/stateMachine.js';
 import type { FailedInstance, Failures } from '../../actors/failures.js';
-import { type ActivityExecutor, ActivityRunner } from './activities/activityRunner.js';
-import { claimActivities, type PendingActivity } from './activities/claims.js';
+import {
+  type ActivityExecutor,
+  ActivityRunner,
+  claimActivities,
+  type PendingActivity,
+} from './activities/activityRunner.js';
 import {
   type OperatorCommand,
   parseSystemCommand,

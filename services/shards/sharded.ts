@@ -36,6 +36,7 @@
  * it had restart empty. The operator must ensure that such a group no longer serves clients,
  * because it stops only when it learns the new plan.
  */
+import type { Office } from '../../actors/applying/leaderContext.js';
 import type {
   AppliedEntry,
   IncrementalRestore,
@@ -51,13 +52,90 @@ import type { Shards } from '../shardable/shardRanges.js';
 import { ShardChanges, type ShardReading } from '../transactions/shardChanges.js';
 import { ShardTransactions } from '../transactions/shardTransactions.js';
 import { GroupShards, type PackedGroupShards } from './groupShards.js';
-import type { ShardNeighbours } from './planExchange.js';
+import { PlanBroadcaster } from './planBroadcaster.js';
+import { PlanExchange, type ShardNeighbours } from './planExchange.js';
+import { Rebalancer } from './rebalancer.js';
 import { jsonShardCodec, type ShardCodec } from './shardCodec.js';
-import { isGroupLost } from './shardConfiguration.js';
+import { isGroupLost, type ShardConfiguration } from './shardConfiguration.js';
 import { ShardedRestoring, withTable } from './shardedSnapshot.js';
-import { ShardLeader } from './shardLeader.js';
+import { ShardMover } from './shardMover.js';
 import type { ShardOrder, ShardVerdict } from './shardOrder.js';
 import type { ShardStatus } from './shardStatus.js';
+
+export interface ShardLeaderOptions<C> {
+  readonly office: Office<C>;
+  readonly group: string;
+  readonly machine: Pick<Shardable<C, unknown>, 'give' | 'fit'>;
+  readonly codec: ShardCodec<C, unknown>;
+  readonly neighbours: ShardNeighbours<C>;
+  /** Returns the current metadata, which restoring a snapshot replaces. */
+  readonly shards: () => GroupShards;
+  /** Whether a transaction has locked any of the shards, which may then still change. */
+  readonly isLocked: (shards: Shards) => boolean;
+}
+
+/**
+ * Contacts the groups in turn until one confirms the plan. A new leader does this because its group
+ * may have been declared lost while it was down.
+ */
+function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly string[]): void {
+  if (group === undefined) return;
+  exchange.sendPlan(group, (status) => status ?? refreshPlan(exchange, others));
+}
+
+/** The other groups, with the planner first. Empty if this group is the planner. */
+function groupsToConsult(
+  { planner, groups }: ShardConfiguration,
+  group: string,
+): readonly string[] {
+  if (planner === group) return [];
+  const names = Object.keys(groups).filter((name) => name !== group && name !== planner);
+  return planner === undefined ? names : [planner, ...names];
+}
+
+/** The sharding duties of a group's leader: moving, rebalancing and broadcasting the plan. */
+export class ShardLeader<C> {
+  readonly #mover: ShardMover<C>;
+  readonly #broadcaster: PlanBroadcaster<C>;
+  readonly #rebalancer: Rebalancer<C>;
+
+  constructor(options: ShardLeaderOptions<C>) {
+    const { shards } = options;
+    const status = () => shards().status;
+    const exchange = new PlanExchange({ ...options, plan: () => status().plan });
+    this.#mover = new ShardMover({
+      ...options,
+      table: () => shards().table,
+      onDecided: (range, isTaken) => this.#rebalancer.onDecided(range, isTaken),
+    });
+    this.#broadcaster = new PlanBroadcaster({
+      ...options,
+      exchange,
+      status,
+      onBroadcast: () => this.#rebalancer.reconcile(),
+    });
+    this.#rebalancer = new Rebalancer({
+      ...options,
+      exchange,
+      status,
+      mayBegin: () => this.#broadcaster.isBroadcastComplete,
+    });
+    refreshPlan(exchange, groupsToConsult(status().plan, options.group));
+  }
+
+  /** Call after applying a control command or a snapshot. */
+  reconcile(): void {
+    this.#mover.reconcile();
+    this.#broadcaster.reconcile();
+    this.#rebalancer.reconcile();
+  }
+
+  stop(): void {
+    this.#mover.stop();
+    this.#broadcaster.stop();
+    this.#rebalancer.stop();
+  }
+}
 
 export interface ShardedOptions<C, R> {
   /** The name by which the other groups know this group. */

@@ -25,19 +25,94 @@ import type { Leadership } from '../../machines/leadership.js';
 import { server as productionMachine, type ServerSnapshot } from '../../machines/server.js';
 import { defaultSettings, type Settings } from '../../machines/settings.js';
 import type { ServerView } from '../run.js';
-import { type Bounds, defaultBounds, type PruningBound } from './bounds.js';
+import { actionIndexOf, actionNameOf, isMessageAction } from './action.js';
 import {
   bootstrappedState,
   type DiskSpeed,
   ServerStepper,
   type ServerStepResult,
 } from './exploredServer.js';
+import { describeMessage } from './fact.js';
 import { figureThreeInvariants, type StateInvariant } from './figureThree.js';
 import { Fingerprints } from './fingerprint.js';
 import { historyFromSnapshots } from './history.js';
-import { followPrefix, traceOf } from './prefix.js';
 import { BreadthFirstSearch, type SearchEnd, type SearchProgress } from './search.js';
-import { StateSpace } from './stateSpace.js';
+import {
+  type Bounds,
+  type ClusterState,
+  defaultBounds,
+  type PruningBound,
+  StateSpace,
+} from './stateSpace.js';
+
+/** A prefix line that matches no enabled action. The message lists the enabled ones. */
+export class PrefixError extends Error {
+  constructor(message: string) {
+    super(message);
+    this.name = 'PrefixError';
+  }
+}
+
+/** Returns the state after these lines. Throws a {@link PrefixError} if one cannot be taken. */
+function followPrefix(
+  stateSpace: StateSpace,
+  initial: ClusterState,
+  lines: readonly string[],
+): ClusterState {
+  let state = initial;
+  for (const [i, rawLine] of lines.entries()) {
+    const line = rawLine.replace(/#.*/u, '').trim().replace(/^\d+ /u, '');
+    if (line === '') continue;
+    const location = `line ${i + 1} of the prefix, "${line}"`;
+    state =
+      line === 'DropMessages'
+        ? { ...state, messages: [] }
+        : takeLine(stateSpace, state, line, location);
+  }
+  return state;
+}
+
+function takeLine(
+  stateSpace: StateSpace,
+  state: ClusterState,
+  line: string,
+  location: string,
+): ClusterState {
+  const enabled = stateSpace.actionsOf(state);
+  const lines = enabled.map((action) => actionLine(stateSpace, state, action));
+  const index = lines.includes(line)
+    ? lines.indexOf(line)
+    : lines.findIndex((candidate) => candidate.startsWith(line));
+  if (index < 0) {
+    // Every `Receive` also has a duplicate and a drop variant, so those are not listed.
+    const enabledText = lines
+      .filter((other) => !/^(Duplicate|Drop)Message/u.test(other))
+      .join('; ');
+    throw new PrefixError(`${location}: no such action is enabled; enabled: ${enabledText}`);
+  }
+  const successor = stateSpace.successor(state, enabled[index]!);
+  if ('state' in successor) return successor.state;
+  const { detail } = 'broken' in successor ? successor.broken : { detail: successor.cut };
+  throw new PrefixError(`${location}: ${detail}`);
+}
+
+function actionLine(stateSpace: StateSpace, { messages }: ClusterState, action: number): string {
+  const name = actionNameOf(action);
+  const index = actionIndexOf(action);
+  if (!isMessageAction(name)) return `${name} ${stateSpace.ids[index]}`;
+  const { to, message } = stateSpace.steps.envelopes.values[messages[index]!]!;
+  return `${name} ${message.from} -> ${stateSpace.ids[to]} ${describeMessage(message)}`;
+}
+
+function traceOf(stateSpace: StateSpace, initial: ClusterState, path: readonly number[]): string[] {
+  let state = initial;
+  return path.map((action) => {
+    const line = actionLine(stateSpace, state, action);
+    const successor = stateSpace.successor(state, action);
+    if ('state' in successor) ({ state } = successor);
+    return line;
+  });
+}
 
 export interface ExploreOptions {
   /** Cluster size, 1 to 5. Default 3. */

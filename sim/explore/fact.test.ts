@@ -6,7 +6,6 @@ import { type Configuration, encodeConfiguration } from '../../machines/configur
 import { proposal } from '../../machines/entry.js';
 import { server as productionMachine } from '../../machines/server.js';
 import { defaultSettings } from '../../machines/settings.js';
-import { defaultBounds } from './bounds.js';
 import {
   bootstrappedState,
   type ExploredServer,
@@ -16,7 +15,7 @@ import {
 import { type Fact, factOfMessage, factsOfServer } from './fact.js';
 import { Fingerprints } from './fingerprint.js';
 import { noHistory } from './history.js';
-import { StateSpace } from './stateSpace.js';
+import { defaultBounds, StateSpace } from './stateSpace.js';
 import type { Envelope } from './stepCache.js';
 
 const ids = ['S1', 'S2', 'S3'];

@@ -3,9 +3,8 @@
  * the order of discovery, and each symmetry class is checked once.
  */
 
-import type { Bounds, PruningBound } from './bounds.js';
 import type { StateInvariant } from './figureThree.js';
-import type { ClusterState, StateSpace } from './stateSpace.js';
+import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
 
 /** The parent of the initial state, and the result of adding a duplicate. */
 export const noState = -1;

@@ -7,7 +7,7 @@ import { addActiveFault } from '../faults/overlappingFaults.js';
 import type { Simulation } from '../simulation.js';
 import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
-import { GroupClient, type GroupClientOptions } from './groupClient.js';
+import { GroupClient, type GroupClientOptions } from './groupClients.js';
 import { SyncPromise } from './syncPromise.js';
 
 /** Server processes use client numbers from here on, in one block of this size per incarnation. */

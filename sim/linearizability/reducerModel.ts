@@ -1,5 +1,5 @@
 /** Turns the reducer of a replicated state machine into its own sequential specification. */
-import { deepCopy } from '../../actors/applying/deepCopy.js';
+import { deepCopy } from '../../actors/applying/fromReducer.js';
 import type { Model } from './model.js';
 
 /** The argument of `fromReducer`, restricted to reducers that ignore the log entry. */

@@ -8,9 +8,8 @@
  */
 import type { AnomalyName, DependencyKind, TransactionVerdict, WitnessStep } from './anomaly.js';
 import { type CycleStep, findComponents, shortestCycle } from './cycles.js';
-import { edgeKind, type Graph, graphOf, isAuxiliaryEdge } from './graph.js';
+import { edgeKind, type Graph, graphOf, isAuxiliaryEdge, versionsOf } from './graph.js';
 import type { Transaction } from './transaction.js';
-import { versionsOf } from './versions.js';
 
 const { 'written over': ww, read: wr, 'not seen': rw, time } = edgeKind;
 

@@ -3,6 +3,7 @@ import { RaftError } from '../../../actors/raftError.js';
 import type { Clock } from '../../../actors/time/clock.js';
 import type { PackedState } from '../packing/packedState.js';
 import type { InstanceChanges } from '../state/instanceCommand.js';
+import { Watchers } from './changeFeed.js';
 import { type ActorConnection, subscribeToInstance } from './follow.js';
 import {
   type InstanceUpdate,
@@ -10,7 +11,6 @@ import {
   localInstances,
   type Watchable,
 } from './watchable.js';
-import { Watchers } from './watchers.js';
 
 const state: PackedState = { status: 'active', value: 'on', context: {} };
 const query = { machine: 'order', key: '1' };

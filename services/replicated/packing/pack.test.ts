@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { depthMax, NotPackable, pack, unpack } from './pack.js';
+import { decodeBase64, depthMax, encodeBase64, NotPackable, pack, unpack } from './pack.js';
 
 function throughJson(value: unknown): unknown {
   return unpack(JSON.parse(JSON.stringify(pack(value, 'context'))), 'context');
@@ -120,5 +120,22 @@ describe('unpacking', () => {
     [JSON.parse('{"a":[{"__proto__":1}]}')],
   ])('rejects the malformed %j', (packed) => {
     expect(() => unpack(packed, 'event')).toThrow(NotPackable);
+  });
+});
+
+describe('base64', () => {
+  it('matches Buffer in both directions', () => {
+    fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 4_000, size: 'max' }), (bytes) => {
+        const text = encodeBase64(bytes);
+        expect(text).toBe(Buffer.from(bytes).toString('base64'));
+        expect(decodeBase64(text)).toEqual(bytes);
+      }),
+      { seed: 1, numRuns: 60 },
+    );
+  });
+
+  it.each(['A', 'AA', 'AAA', '=AAA', 'AA=A', 'A===', 'AA A', 'AA-_'])('rejects %j', (text) => {
+    expect(decodeBase64(text)).toBeUndefined();
   });
 });

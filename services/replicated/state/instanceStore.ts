@@ -1,7 +1,204 @@
 /** The replicated state: the instances, their timer and activity indexes, and the counters. */
-import { createInstance, type Instance, type Timer } from './instance.js';
-import { type FrozenTable, InstanceTable } from './instanceTable.js';
-import { TimerQueue } from './timerQueue.js';
+import {
+  addDigests,
+  createInstance,
+  emptyDigest,
+  type Instance,
+  type StateDigest,
+  subtractDigests,
+  type Timer,
+} from './instance.js';
+
+/** With a million instances, a page holds about 250. */
+const pageCount = 4_096;
+
+interface Page {
+  /** The only generation in which this page may be mutated. Later, frozen views share it. */
+  readonly generation: number;
+  readonly instances: Map<string, Instance>;
+}
+
+export interface FrozenTable {
+  readonly size: number;
+  readonly digest: StateDigest;
+  instances(): Iterable<Instance>;
+}
+
+/** A copy-on-write map of instances: after `freeze`, each page is copied on its first write. */
+export class InstanceTable {
+  #pages: (Page | undefined)[] = [];
+  #pagesGeneration = 0;
+  #generation = 0;
+  #size = 0;
+  #digest = emptyDigest;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** The sum of the digests of all instances. */
+  get digest(): StateDigest {
+    return this.#digest;
+  }
+
+  get(address: string): Instance | undefined {
+    return this.#pages[pageOf(address)]?.instances.get(address);
+  }
+
+  put(instance: Instance): void {
+    const page = this.#writablePage(pageOf(instance.address));
+    const before = page.get(instance.address);
+    page.set(instance.address, instance);
+    if (before === undefined) this.#size++;
+    else this.#digest = subtractDigests(this.#digest, before.digest);
+    this.#digest = addDigests(this.#digest, instance.digest);
+  }
+
+  remove({ address, digest }: Instance): void {
+    if (!this.#writablePage(pageOf(address)).delete(address)) return;
+    this.#size--;
+    this.#digest = subtractDigests(this.#digest, digest);
+  }
+
+  /** Iterates over the live table, which must not change meanwhile. */
+  instances(): Iterable<Instance> {
+    return instancesOf(this.#pages);
+  }
+
+  /**
+   * Returns whole pages from `firstPage` on until they hold at least `countMin` instances, and the
+   * next page (undefined after the last). An instance never moves to another page.
+   */
+  pagesFrom(
+    firstPage: number,
+    countMin: number,
+  ): { instances: Instance[]; next: number | undefined } {
+    const instances: Instance[] = [];
+    for (let page = firstPage; page < pageCount; page++) {
+      if (instances.length >= countMin) return { instances, next: page };
+      instances.push(...(this.#pages[page]?.instances.values() ?? []));
+    }
+    return { instances, next: undefined };
+  }
+
+  /** Returns an immutable view in constant time. */
+  freeze(): FrozenTable {
+    this.#generation++;
+    const pages = this.#pages;
+    return { size: this.#size, digest: this.#digest, instances: () => instancesOf(pages) };
+  }
+
+  #writablePage(pageIndex: number): Map<string, Instance> {
+    if (this.#pagesGeneration !== this.#generation) {
+      this.#pages = this.#pages.slice();
+      this.#pagesGeneration = this.#generation;
+    }
+    const page = this.#pages[pageIndex];
+    if (page?.generation === this.#generation) return page.instances;
+    const instances = new Map(page?.instances);
+    this.#pages[pageIndex] = { generation: this.#generation, instances };
+    return instances;
+  }
+}
+
+function* instancesOf(pages: readonly (Page | undefined)[]): Generator<Instance> {
+  for (const page of pages) if (page !== undefined) yield* page.instances.values();
+}
+
+function pageOf(address: string): number {
+  let hash = 0x811c9dc5;
+  for (let index = 0; index < address.length; index++) {
+    hash = Math.imul(hash ^ address.charCodeAt(index), 0x01000193);
+  }
+  return ((hash ^ (hash >>> 15)) >>> 0) % pageCount;
+}
+
+export interface QueuedTimer {
+  readonly address: string;
+  readonly timer: Timer;
+}
+
+/**
+ * A priority queue of the timers of all instances, ordered by deadline and then by sequence number,
+ * so the order is the same on every server.
+ *
+ * It is a binary heap with an index from timer number to position, so a cancelled timer is removed
+ * immediately.
+ */
+export class TimerQueue {
+  readonly #heap: QueuedTimer[] = [];
+  readonly #positions = new Map<number, number>();
+
+  get length(): number {
+    return this.#heap.length;
+  }
+
+  get earliest(): QueuedTimer | undefined {
+    return this.#heap[0];
+  }
+
+  change(before: Instance | undefined, after: Instance | undefined): void {
+    const oldTimers = before?.timers ?? [];
+    const newTimers = after?.timers ?? [];
+    if (oldTimers === newTimers) return;
+    for (const timer of oldTimers) if (!newTimers.includes(timer)) this.#remove(timer);
+    for (const timer of newTimers) {
+      if (!this.#positions.has(timer.number)) this.#add({ address: after!.address, timer });
+    }
+  }
+
+  #add(entry: QueuedTimer): void {
+    this.#heap.push(entry);
+    this.#siftUp(entry, this.#heap.length - 1);
+  }
+
+  #remove({ number }: Timer): void {
+    const position = this.#positions.get(number);
+    if (position === undefined) return;
+    this.#positions.delete(number);
+    const last = this.#heap.pop()!;
+    if (last.timer.number === number) return;
+    const parent = this.#heap[(position - 1) >> 1];
+    if (position > 0 && isBefore(last, parent!)) this.#siftUp(last, position);
+    else this.#siftDown(last, position);
+  }
+
+  #siftUp(entry: QueuedTimer, from: number): void {
+    let position = from;
+    while (position > 0) {
+      const parentPosition = (position - 1) >> 1;
+      const parent = this.#heap[parentPosition]!;
+      if (isBefore(parent, entry)) break;
+      this.#put(parent, position);
+      position = parentPosition;
+    }
+    this.#put(entry, position);
+  }
+
+  #siftDown(entry: QueuedTimer, from: number): void {
+    let position = from;
+    for (;;) {
+      const left = 2 * position + 1;
+      const [leftChild, rightChild] = [this.#heap[left], this.#heap[left + 1]];
+      if (leftChild === undefined) break;
+      const isRight = rightChild !== undefined && isBefore(rightChild, leftChild);
+      const child = isRight ? rightChild : leftChild;
+      if (isBefore(entry, child)) break;
+      this.#put(child, position);
+      position = isRight ? left + 1 : left;
+    }
+    this.#put(entry, position);
+  }
+
+  #put(entry: QueuedTimer, position: number): void {
+    this.#heap[position] = entry;
+    this.#positions.set(entry.timer.number, position);
+  }
+}
+
+function isBefore({ timer: a }: QueuedTimer, { timer: b }: QueuedTimer): boolean {
+  return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.number < b.number);
+}
 
 export interface FrozenInstanceStore {
   readonly table: FrozenTable;

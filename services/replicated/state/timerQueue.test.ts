@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Instance, Timer } from './instance.js';
-import { TimerQueue } from './timerQueue.js';
+import { TimerQueue } from './instanceStore.js';
 
 function instance(address: string, timers: readonly Timer[]): Instance {
   return { address, timers } as Instance;

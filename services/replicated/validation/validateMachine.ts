@@ -3,20 +3,20 @@
  * between servers or run once on each of them. Actions that appear only at run time
  * (`enqueueActions`) are rejected by `hostedMachine.ts`.
  */
-
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import {
   type BuiltInFunction,
   builtInActionTypes,
   implementationsOf,
+  invokedSources,
   isBuiltInAction,
   isInline,
   isPromiseLogic,
   type TransitionDefinition,
   transitionsByEvent,
 } from '../../../machines/xstateInternals.js';
+import { type ActivityWork, activityFunctionOf } from '../activities/activity.js';
 import { pack } from '../packing/pack.js';
-import { invocationsOf } from './invocations.js';
 import type { Finding } from './notReplicable.js';
 
 const useActivityInstead = 'invoke an activity(), or send an event from outside';
@@ -172,4 +172,47 @@ function remedyFor(logic: unknown): string {
     return 'replicate it as a machine of its own, and send it events from outside';
   }
   return 'use `after` for timers, and send external events with execute()';
+}
+
+export type Work = ActivityWork;
+
+export interface MachineInvocation {
+  readonly state: string;
+  readonly id: string;
+  readonly source: string;
+  /** The activity's function; undefined if the actor is not an activity. */
+  readonly work: Work | undefined;
+  readonly logic: unknown;
+  readonly isMissing: boolean;
+  readonly systemId: string | undefined;
+}
+
+export function invocationsOf(machine: AnyStateMachine): readonly MachineInvocation[] {
+  return invocationsUnder(machine.root, implementationsOf(machine).actors);
+}
+
+function invocationsUnder(
+  node: AnyStateNode,
+  actors: Readonly<Record<string, unknown>>,
+): MachineInvocation[] {
+  const invoked = invokedSources(node);
+  const direct = node.invoke.map(({ id, src, systemId }, index): MachineInvocation => {
+    const source = src as string;
+    const nameOrLogic = invoked[index];
+    const logic = typeof nameOrLogic === 'string' ? actors[nameOrLogic] : nameOrLogic;
+    const isMissing = logic === undefined;
+    return {
+      state: node.id,
+      id,
+      source,
+      work: activityFunctionOf(logic),
+      logic,
+      isMissing,
+      systemId,
+    };
+  });
+  return [
+    ...direct,
+    ...Object.values(node.states).flatMap((child) => invocationsUnder(child, actors)),
+  ];
 }

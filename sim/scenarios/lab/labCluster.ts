@@ -3,27 +3,194 @@
  *
  * Lab indexes count only commands, not other log entries such as no-ops and sessions.
  */
+
 import { fromReducer } from '../../../actors/applying/fromReducer.js';
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
-import type { ServerActor } from '../../../actors/serverActor.js';
+import type { Applied, ServerActor, ServerStep } from '../../../actors/serverActor.js';
 import { entryRecordBytes, writeVoteRecord } from '../../../actors/store/wal/walRecords.js';
 import { parseSnapshotFileName } from '../../../actors/store/wal/walSnapshotName.js';
 import { ByteWriter } from '../../../actors/wire/bytes.js';
-import { proposal, type ServerId } from '../../../machines/entry.js';
+import { type Entry, proposal, type ServerId } from '../../../machines/entry.js';
 import type { server as serverMachine } from '../../../machines/server.js';
 import type { Heal } from '../../faults/heal.js';
-import type { Law } from '../../law.js';
+import type { Law, Watch } from '../../law.js';
+import type { NetworkFault } from '../../network/activeFaults.js';
+import { draw, happens } from '../../random.js';
 import type { Run } from '../../run.js';
 import { benign } from '../../schedule.js';
 import type { SimulatedServer } from '../../simulatedServer.js';
 import { Simulation } from '../../simulation.js';
 import type { SimulationInternals } from '../../simulationOptions.js';
 import { VirtualClock } from '../../time/virtualClock.js';
-import { AppliedCommands } from './appliedCommands.js';
-import { isRequest, reorderingNetwork, unreliableNetwork } from './labNetwork.js';
 import type { LabSettings } from './labSettings.js';
 import { LabTime } from './labTime.js';
 import { assertThat, ScenarioFailed } from './scenarioFailed.js';
+
+/**
+ * Records what the servers have applied, by lab index, which counts only commands. It is also an
+ * invariant: all servers apply the same entries, in order and without gaps.
+ */
+export class AppliedCommands implements Watch {
+  readonly law: Law = {
+    name: 'Applied In Order',
+    sentence: 'All servers apply the same entry at the same index, in order and without gaps.',
+    watch: () => this,
+  };
+  readonly sometimes = {};
+  /** Whether the state machine returns its command count, which is then checked. */
+  readonly #isCounting: boolean;
+  /** Called after a server has applied its `count`th command. */
+  readonly #onCommand: (server: ServerId, count: number) => void;
+  readonly #entries: Entry[] = [];
+  /** The number of commands up to each log index. */
+  readonly #counts: number[] = [0];
+  /** The applied commands in order. The first has lab index 1. */
+  readonly #commands: Entry[] = [];
+  readonly #lastIndex = new Map<ServerId, number>();
+  #snapshotCount = 0;
+
+  constructor(isCounting: boolean, onCommand: (server: ServerId, count: number) => void) {
+    this.#isCounting = isCounting;
+    this.#onCommand = onCommand;
+  }
+
+  /** Returns how many servers have applied this lab index, possibly through a snapshot. */
+  serversAt(index: number): number {
+    return [...this.#lastIndex.keys()].filter((id) => this.appliedBy(id) >= index).length;
+  }
+
+  appliedBy(server: ServerId): number {
+    return this.countAt(this.#lastIndex.get(server) ?? 0);
+  }
+
+  /** Returns the number of commands up to a log index, which must have been applied. */
+  countAt(logIndex: number): number {
+    return this.#counts[logIndex] ?? 0;
+  }
+
+  /** Returns the command at this lab index; undefined if no server has applied it. */
+  commandAt(index: number): unknown {
+    const entry = this.#commands[index - 1];
+    return entry === undefined ? undefined : jsonCodec.decode(entry.bytes);
+  }
+
+  get commands(): readonly unknown[] {
+    return this.#commands.map(({ bytes }) => jsonCodec.decode(bytes));
+  }
+
+  get count(): number {
+    return this.#commands.length;
+  }
+
+  /** The number of snapshots that servers have taken or received. */
+  get snapshots(): number {
+    return this.#snapshotCount;
+  }
+
+  started(server: ServerId, { after }: ServerStep): string | undefined {
+    return this.#resetTo(server, after.context.snapshot.base.index);
+  }
+
+  step(server: ServerId, { effects }: ServerStep): string | undefined {
+    for (const effect of effects) {
+      if (effect.type === 'restore') return this.#resetTo(server, effect.base.index);
+    }
+    return undefined;
+  }
+
+  snapshotPlaced(): undefined {
+    this.#snapshotCount++;
+  }
+
+  applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
+    const { index, kind } = entry;
+    const last = this.#lastIndex.get(server) ?? 0;
+    if (index !== last + 1) return `${server} applied entry ${index} after entry ${last}`;
+    const expected = this.#entries[index] ?? this.#record(entry);
+    if (!isSameEntry(expected, entry))
+      return `${server} applied a different entry at ${index} than other servers`;
+    this.#lastIndex.set(server, index);
+    if (kind !== 'command') return undefined;
+    const count = this.countAt(index);
+    const value = outcome.type === 'done' ? outcome.value : undefined;
+    if (this.#isCounting && value !== count) {
+      return `the state of ${server} has had ${String(value)} commands, not ${count}, at ${index}`;
+    }
+    this.#onCommand(server, count);
+    return undefined;
+  }
+
+  #resetTo(server: ServerId, index: number): string | undefined {
+    if (index > 0 && this.#entries[index] === undefined) {
+      return `${server} has a snapshot of entry ${index}, which no server has applied`;
+    }
+    this.#lastIndex.set(server, index);
+    return undefined;
+  }
+
+  #record(entry: Entry): Entry {
+    const isCommand = entry.kind === 'command';
+    this.#entries[entry.index] = entry;
+    this.#counts[entry.index] = this.countAt(entry.index - 1) + (isCommand ? 1 : 0);
+    if (isCommand) this.#commands.push(entry);
+    return entry;
+  }
+}
+
+function isSameEntry(first: Entry, second: Entry): boolean {
+  if (first === second) return true;
+  const hasSameShape = first.kind === second.kind && first.bytes.length === second.bytes.length;
+  return hasSameShape && first.bytes.every((byte, offset) => byte === second.bytes[offset]);
+}
+
+const lossPercent = 10;
+const requestDelayMaxMs = 26;
+
+/** Draw purposes that the simulator itself does not use. */
+const purposes = { loss: 101, lateness: 102, holding: 103, reordering: 104 } as const;
+
+/**
+ * Delays each request by up to 26 ms, and drops one in ten requests and responses. Messages on
+ * connections get the same delay, and a loss breaks the connection.
+ */
+export function unreliableNetwork(seed: number): NetworkFault {
+  return {
+    touches(message) {
+      const { type, link, number } = message;
+      const delayMs = draw(seed, purposes.lateness, link, number) % (requestDelayMaxMs + 1);
+      const extraMs = isRequest(type) ? delayMs : 0;
+      message.extraMs += extraMs;
+      const isLost = happens(lossPercent, draw(seed, purposes.loss, link, number));
+      message.isLost ||= isLost;
+      return isLost || extraMs > 0;
+    },
+    strains(message) {
+      message.extraMs += (message.drawn >>> 4) % (requestDelayMaxMs + 1);
+      message.isBroken ||= happens(lossPercent, message.drawn);
+      return true;
+    },
+    mattered: () => {},
+  };
+}
+
+/** Delays two in three responses by 200 ms plus up to two seconds, skewed towards short delays. */
+export function reorderingNetwork(seed: number): NetworkFault {
+  return {
+    touches(message) {
+      const { type, link, number } = message;
+      if (isRequest(type)) return false;
+      if (draw(seed, purposes.holding, link, number) % 900 >= 600) return false;
+      const boundMs = 1 + (draw(seed, purposes.reordering, link, number) % 2_000);
+      message.extraMs += 200 + (draw(seed, purposes.reordering, link, number, 1) % boundMs);
+      return true;
+    },
+    mattered: () => {},
+  };
+}
+
+function isRequest(type: string): boolean {
+  return type.endsWith('Request');
+}
 
 /** The default state machine: counts its commands and returns the count. */
 const countingMachine = fromReducer<number, unknown, number>({

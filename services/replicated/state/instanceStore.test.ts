@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createInstance, formatDigest, type Instance } from './instance.js';
-import { InstanceTable } from './instanceTable.js';
+import { InstanceTable } from './instanceStore.js';
 
 function instance(key: number, version: number): Instance {
   const metadata = { timers: [], activities: [], release: 1 };
