@@ -39,12 +39,9 @@ export class MembershipTracker {
     for (const { lastContext } of servers) {
       if (lastContext === undefined || lastContext.configuration.index <= this.#committed.index)
         continue;
-      for (const configuration of activeConfigurations(lastContext)) {
-        if (configuration.index <= this.#committed.index) continue;
-        byIndex.set(configuration.index, [
-          ...(byIndex.get(configuration.index) ?? []),
-          configuration,
-        ]);
+      for (const config of activeConfigurations(lastContext)) {
+        if (config.index <= this.#committed.index) continue;
+        byIndex.set(config.index, [...(byIndex.get(config.index) ?? []), config]);
       }
     }
     const voterSets = [...byIndex.values()]

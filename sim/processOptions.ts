@@ -137,7 +137,7 @@ function withApplyHook(
 /** Patches `store` to report the index and digest of each snapshot that it commits. */
 function withSnapshotDigests(
   store: LogStore,
-  onCommitted: (index: number, digest: string) => void,
+  report: (index: number, digest: string) => void,
 ): LogStore {
   const create: LogStore['createSnapshot'] = store.createSnapshot.bind(store);
   store.createSnapshot = (base, done) =>
@@ -145,16 +145,13 @@ function withSnapshotDigests(
       if (error !== undefined) return done(error, writer);
       done(
         undefined,
-        digestingWriter(writer, (digest) => onCommitted(base.index, digest)),
+        digestingWriter(writer, (digest) => report(base.index, digest)),
       );
     });
   return store;
 }
 
-function digestingWriter(
-  writer: SnapshotWriter,
-  onCommitted: (digest: string) => void,
-): SnapshotWriter {
+function digestingWriter(writer: SnapshotWriter, report: (digest: string) => void): SnapshotWriter {
   const digest = new Digest();
   return {
     write(bytes, done) {
@@ -163,7 +160,7 @@ function digestingWriter(
     },
     commit: (done) =>
       writer.commit((error) => {
-        if (error === undefined) onCommitted(digest.toString());
+        if (error === undefined) report(digest.toString());
         done(error);
       }),
     abandon: () => writer.abandon(),

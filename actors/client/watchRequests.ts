@@ -31,7 +31,7 @@ export class WatchRequests {
   add(bytes: Uint8Array, done: OutcomeCallback): Cancel {
     const watch: PendingWatch = { bytes, done, backoffMs: retryMinMs, cancelRetry: undefined };
     if (this.#isStopped) {
-      done(stoppedOutcome);
+      done(stopped);
       return () => {};
     }
     this.#watches.add(watch);
@@ -42,7 +42,7 @@ export class WatchRequests {
   /** Fails all pending and future watches as `notDone`. */
   stop(): void {
     this.#isStopped = true;
-    for (const watch of this.#watches) this.#finish(watch, stoppedOutcome);
+    for (const watch of this.#watches) this.#finish(watch, stopped);
   }
 
   #send(watch: PendingWatch): void {
@@ -65,7 +65,7 @@ export class WatchRequests {
 }
 
 const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 } as const;
-const stoppedOutcome: CallOutcome = {
+const stopped: CallOutcome = {
   type: 'notDone',
   cause: 'stopped',
   reason: 'the client was stopped',

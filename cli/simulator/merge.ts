@@ -42,14 +42,11 @@ export async function merge(files: readonly string[], { json }: MergeOptions): P
 }
 
 /** Returns the whole campaign's scope. Throws a `Refusal` unless each shard occurs exactly once. */
-function combinedScope(
-  files: readonly string[],
-  results: readonly CampaignResult[],
-): CampaignScope {
-  const [first] = results;
+function combinedScope(files: readonly string[], shards: readonly CampaignResult[]): CampaignScope {
+  const [first] = shards;
   const { of } = first!.scope.shard;
   const fileByShard = new Map<number, string>();
-  for (const [position, result] of results.entries()) {
+  for (const [position, result] of shards.entries()) {
     const file = files[position]!;
     const difference = differenceOf(result, first!);
     if (difference !== undefined) {

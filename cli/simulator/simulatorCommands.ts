@@ -57,16 +57,13 @@ function addReplay(raftchart: Command, actions: Actions): void {
     .option('--guards', 'with --json: include the result of each guard')
     .option('--json', 'print the trace as JSON lines, and the result as the last line')
     .action((file: string, options: ReplayOptions, command: Command) => {
-      assertOptionDependencies(options, command);
+      validateOptions(options, command);
       return actions.replay(file, options);
     });
 }
 
 /** Fails the command if an option is given without the option that it depends on. */
-function assertOptionDependencies(
-  { futures, html, guards, json }: ReplayOptions,
-  command: Command,
-): void {
+function validateOptions({ futures, html, guards, json }: ReplayOptions, command: Command): void {
   if (futures !== undefined && html === undefined) {
     command.error('error: --futures requires --html <file>');
   }

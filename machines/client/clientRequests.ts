@@ -38,11 +38,8 @@ export function isForCurrentAttempt(
   return request !== undefined && request.state === 'sent' && request.attempts === attempt;
 }
 
-export function findInFlight(
-  { inFlight }: ClientContext,
-  requestId: number,
-): ClientRequest | undefined {
-  return inFlight.find((request) => request.number === requestId);
+export function findInFlight({ inFlight }: ClientContext, id: number): ClientRequest | undefined {
+  return inFlight.find((request) => request.number === id);
 }
 
 export function requestFromEvent({

@@ -103,14 +103,7 @@ export class RecipeClient {
 
 /** Whether a command may not have been applied and a retry could succeed. */
 function isRetryable(error: unknown): boolean {
-  return (
-    error instanceof RaftError && error.outcome !== 'done' && !permanentErrorCodes.has(error.code)
-  );
+  return error instanceof RaftError && error.outcome !== 'done' && !permanent.has(error.code);
 }
 
-const permanentErrorCodes = new Set([
-  'RAFT_STOPPED',
-  'RAFT_TOO_LARGE',
-  'RAFT_WRONG_CLUSTER',
-  'RAFT_VERSION',
-]);
+const permanent = new Set(['RAFT_STOPPED', 'RAFT_TOO_LARGE', 'RAFT_WRONG_CLUSTER', 'RAFT_VERSION']);

@@ -162,12 +162,8 @@ class CronRunner {
     const mayRepeat = delivery === 'atLeastOnce';
     const ticks = { tickMs, atMs, latestMs: this.#claimDeadline(tickMs, previous) };
     const event = { type: 'claim', claim, runner, ...ticks, leaseMs, mayRepeat } as const;
-    const retryOptions = { validForMs, isUninterruptible: true };
-    const { snapshot, sentMs } = await this.#client.executeWithRetry(
-      this.#logic,
-      event,
-      retryOptions,
-    );
+    const retry = { validForMs, isUninterruptible: true };
+    const { snapshot, sentMs } = await this.#client.executeWithRetry(this.#logic, event, retry);
     const { context } = snapshot;
     if (context.run?.claim === claim) return this.#runOrDecline(context, sentMs);
     const isRefused = context.run === undefined && context.lastToken === previous.lastToken;

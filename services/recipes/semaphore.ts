@@ -76,7 +76,7 @@ export function semaphore(permits: number) {
       ),
       renew: assign(({ context, event }) => renewGrant(context, event as EventOf<'renew'>)),
       release: assign(({ context, event }) =>
-        grantFreePermits(releaseClaim(context, event as EventOf<'release'>), permits),
+        grantFreePermits(release(context, event as EventOf<'release'>), permits),
       ),
       dropLapsed: assign(({ context }) => grantFreePermits(dropExpired(context), permits)),
     },
@@ -139,7 +139,7 @@ function renewGrant(
   };
 }
 
-function releaseClaim(
+function release(
   context: SemaphoreContext,
   { claim, token }: EventOf<'release'>,
 ): SemaphoreContext {

@@ -87,13 +87,9 @@ export class HostedMachine {
     });
   }
 
-  #stepFrom(
-    state: PackedState,
-    event: EventObject,
-    stepContext: StepContext,
-  ): StepResult | undefined {
+  #stepFrom(state: PackedState, event: EventObject, context: StepContext): StepResult | undefined {
     const before = resolveSnapshot(this.#machine, state);
-    return this.#step(stepContext, () => {
+    return this.#step(context, () => {
       const after = this.#machine.transition(before, event, this.#scope);
       const hasEffects = this.#emitted.length + this.#timers.length + this.#started.length > 0;
       return after === before && !hasEffects ? undefined : (after as AnyMachineSnapshot);
@@ -114,10 +110,7 @@ export class HostedMachine {
     return this.#activityFunctions.get(source);
   }
 
-  #step(
-    stepContext: StepContext,
-    run: () => AnyMachineSnapshot | undefined,
-  ): StepResult | undefined {
+  #step(context: StepContext, run: () => AnyMachineSnapshot | undefined): StepResult | undefined {
     this.#emitted = [];
     this.#timers = [];
     this.#started = [];
@@ -130,8 +123,8 @@ export class HostedMachine {
       return packSnapshot(snapshot, (id) => this.#invocationIds.has(id));
     };
     const state = withStepContext(
-      stepContext,
-      this.#areTrapsEnabled(stepContext) ? () => withTraps(runAndPack) : runAndPack,
+      context,
+      this.#areTrapsEnabled(context) ? () => withTraps(runAndPack) : runAndPack,
     );
     if (state === undefined) return undefined;
     // Keep the last invocation of each id, and drop those whose state was exited in the same step.

@@ -222,14 +222,8 @@ export class InstanceSteps extends InstanceViews {
     } = restoreFailed(instance, this.store.lastNumber);
     if (event !== undefined) {
       const stepContext = this.stepContext(logTimeMs, seedOf(index, address));
-      const failedEvent = unpack(event, 'event') as EventObject;
-      const draft = this.#draftEvent(
-        this.release(),
-        restored,
-        failedEvent,
-        stepContext,
-        lastNumber,
-      );
+      const unpacked = unpack(event, 'event') as EventObject;
+      const draft = this.#draftEvent(this.release(), restored, unpacked, stepContext, lastNumber);
       if (draft !== undefined) return this.#storeDraft(address, draft);
     }
     const after = this.store.change({ ...restored, lastNumber });

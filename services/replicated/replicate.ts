@@ -144,7 +144,7 @@ export function replicate<Ms extends MachinesByName>(
   const newest = createRelease(machines, options);
   const releases = new Releases([newest, ...earlierReleases(newest, options.before)]);
   const instancesOptions = { releases, finalKeptMs, compareEveryMs, ...testOptions(options) };
-  const createInstances = (_: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
+  const create = (_: ServerId, { isSimulated }: Partial<Surroundings> = {}) =>
     new Instances({ ...instancesOptions, isSimulated });
   const actor: Replicated<Ms>['actor'] = (connection, name, key) => {
     const { machine: hosted } = resolveAddress({ machine: name, key }, newest.machines);
@@ -154,10 +154,7 @@ export function replicate<Ms extends MachinesByName>(
   const upgrade: Replicated<Ms>['upgrade'] = async (connection, callOptions) => {
     await upgradeLog(connection, newest.version, callOptions);
   };
-  const replicated = Object.assign(createInstances as unknown as Replicated<Ms>, {
-    actor,
-    upgrade,
-  });
+  const replicated = Object.assign(create as unknown as Replicated<Ms>, { actor, upgrade });
   releasesOf.set(replicated, releases);
   return replicated;
 }
@@ -228,18 +225,18 @@ function testOptions(options: object): { readonly doWork: ActivityExecutor | und
 }
 
 /**
- * Creates a throwaway instance, to find errors that would reject every first event. `hostWithInput`
+ * Creates a throwaway instance, to find errors that would reject every first event. `withInput`
  * is passed if the user gave no `input` option, to detect the input fields that the machine reads.
  */
 function dryRun(
   hosted: HostedMachine,
   rootId: string,
-  hostWithInput?: HostWithInput,
+  withInput?: HostWithInput,
 ): readonly Finding[] {
   try {
     hosted.begin('a key', { at: now(), seed: 0 });
   } catch (error) {
-    const finding = diagnose(error, hosted.name, hostWithInput);
+    const finding = diagnose(error, hosted.name, withInput);
     return finding === undefined
       ? []
       : [{ machine: hosted.name, state: `${rootId}, at startup`, ...finding }];

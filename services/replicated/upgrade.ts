@@ -54,12 +54,8 @@ export async function upgrade(
   await connection.execute({ duty: 'upgrade', release, since } as never, callOptions);
 }
 
-async function checkPages(
-  connection: ActorConnection,
-  query: UpgradeQuery,
-  callOptions?: CallOptions,
-) {
-  return (await connection.query(query as never, callOptions)) as unknown as UpgradeCheckResult;
+async function checkPages(connection: ActorConnection, query: UpgradeQuery, options?: CallOptions) {
+  return (await connection.query(query as never, options)) as unknown as UpgradeCheckResult;
 }
 
 /** Counts of incompatible instances, keyed by machine and state: `order in "packing"`. */
@@ -105,11 +101,8 @@ function tryMigrate(
 }
 
 /** Returns the reason to reject an upgrade to `version`, or undefined if there is none. */
-export function upgradeProblem(
-  version: number,
-  incompatible: IncompatibleCounts,
-): string | undefined {
-  const entries = Object.entries(incompatible);
+export function upgradeProblem(version: number, counts: IncompatibleCounts): string | undefined {
+  const entries = Object.entries(counts);
   if (entries.length === 0) return undefined;
   const total = entries.reduce((sum, [, count]) => sum + count, 0);
   const breakdown = entries.map(([label, count]) => `${count} of ${label}`).join(', ');

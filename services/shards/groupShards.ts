@@ -109,12 +109,8 @@ function withoutFirstGroup(
   return { ...event, groups };
 }
 
-function withNewPlanner(currentPlan: ShardConfiguration, planner: string): ShardConfiguration {
-  return {
-    ...currentPlan,
-    planner,
-    takeovers: [...(currentPlan.takeovers ?? []), currentPlan.number],
-  };
+function withNewPlanner(plan: ShardConfiguration, planner: string): ShardConfiguration {
+  return { ...plan, planner, takeovers: [...(plan.takeovers ?? []), plan.number] };
 }
 
 /** If the event declares the planner lost, returns its successor: the first remaining group. */

@@ -53,7 +53,7 @@ export function nextConfiguration(
   event: ShardsEvent,
   shardCount: number,
 ): ShardConfiguration {
-  const change = { passedOnBy: undefined, ...changeForEvent(latest, event, shardCount) };
+  const change = { passedOnBy: undefined, ...changeFor(latest, event, shardCount) };
   const changed = { ...latest, ...change, number: latest.number + 1 };
   // Omit empty optional fields, to keep plans short.
   const fields = Object.entries(changed).filter(
@@ -66,11 +66,7 @@ function isNonEmpty(value: unknown): boolean {
   return value !== undefined && (typeof value !== 'object' || Object.keys(value!).length > 0);
 }
 
-function changeForEvent(
-  latest: ShardConfiguration,
-  event: ShardsEvent,
-  shardCount: number,
-): Change {
+function changeFor(latest: ShardConfiguration, event: ShardsEvent, shardCount: number): Change {
   switch (event.type) {
     case 'join':
       return applyJoin(latest, event, shardCount);
@@ -107,11 +103,7 @@ function applyJoin(latest: ShardConfiguration, event: EventOf<'join'>, shardCoun
   return { groups, leaving, ranges: balanceShards(latest.ranges, allNames, shardCount) };
 }
 
-function applyLeave(
-  latest: ShardConfiguration,
-  event: EventOf<'leave'>,
-  shardCount: number,
-): Change {
+function applyLeave(latest: ShardConfiguration, event: EventOf<'leave'>, count: number): Change {
   assertKnownGroups('leave', event.groups, latest.groups);
   const { planner } = latest;
   const groups = except(latest.groups, event.groups);
@@ -126,16 +118,13 @@ function applyLeave(
   const leaving = Object.fromEntries(
     [...Object.entries(latest.leaving ?? {}), ...departing].slice(-leavingMax),
   );
-  const ranges = balanceShards(latest.ranges, Object.keys(groups), shardCount);
+  const ranges = balanceShards(latest.ranges, Object.keys(groups), count);
   return { groups, leaving, ranges, ...(isPlannerLeaving ? handOver(latest, successor!) : {}) };
 }
 
 /** Hands the planner role to a successor, which knows every configuration so far. */
-function handOver(
-  { planner, takeovers = [], number }: ShardConfiguration,
-  successor: string,
-): Change {
-  return { planner: successor, passedOnBy: planner, takeovers: [...takeovers, number] };
+function handOver({ planner, takeovers = [], number }: ShardConfiguration, next: string): Change {
+  return { planner: next, passedOnBy: planner, takeovers: [...takeovers, number] };
 }
 
 function applyMove(latest: ShardConfiguration, event: EventOf<'move'>, shardCount: number): Change {
@@ -208,11 +197,7 @@ function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Ch
 }
 
 /** Adds the groups that the successor did not know. Later queries reveal which shards they own. */
-function applyLearn(
-  latest: ShardConfiguration,
-  event: EventOf<'learn'>,
-  shardCount: number,
-): Change {
+function applyLearn(latest: ShardConfiguration, event: EventOf<'learn'>, count: number): Change {
   const { configuration: missed } = event;
   const { takeovers = [], groups, leaving, lost } = latest;
   const takeoverIndex = missed.takeovers?.length ?? 0;
@@ -230,7 +215,7 @@ function applyLearn(
     lost: { ...lost, ...missed.lost },
     emptied: { ...latest.emptied, ...missed.emptied },
     takeovers: takeovers.with(takeoverIndex, missed.number),
-    ranges: balanceShards(latest.ranges, Object.keys(allGroups), shardCount),
+    ranges: balanceShards(latest.ranges, Object.keys(allGroups), count),
   };
 }
 

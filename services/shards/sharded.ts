@@ -84,10 +84,7 @@ function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly 
 }
 
 /** The other groups, with the planner first. Empty if this group is the planner. */
-function groupsToConsult(
-  { planner, groups }: ShardConfiguration,
-  group: string,
-): readonly string[] {
+function groupsToAsk({ planner, groups }: ShardConfiguration, group: string): readonly string[] {
   if (planner === group) return [];
   const names = Object.keys(groups).filter((name) => name !== group && name !== planner);
   return planner === undefined ? names : [planner, ...names];
@@ -120,7 +117,7 @@ export class ShardLeader<C> {
       status,
       mayBegin: () => this.#broadcaster.isBroadcastComplete,
     });
-    refreshPlan(exchange, groupsToConsult(status().plan, options.group));
+    refreshPlan(exchange, groupsToAsk(status().plan, options.group));
   }
 
   /** Call after applying a control command or a snapshot. */

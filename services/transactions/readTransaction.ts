@@ -95,14 +95,10 @@ class ReadAttempt<Q, A, T> {
     }
   }
 
-  #validate(
-    parts: readonly ReadPart<Q>[],
-    results: readonly IndexedResult<A>[],
-    combined: T,
-  ): void {
+  #validate(parts: readonly ReadPart<Q>[], results: readonly IndexedResult<A>[], joined: T): void {
     const isRepeated = this.#attempt > 1;
     const onValidated = this.#whenAll(parts.length, () =>
-      this.#done({ type: 'read', whole: combined, isRepeated }),
+      this.#done({ type: 'read', whole: joined, isRepeated }),
     );
     for (const [partIndex, { group, shards }] of parts.entries()) {
       const { index } = results[partIndex]!;

@@ -28,14 +28,10 @@ export class ReadValidationBatcher {
   }
 
   /** Reports whether the shards are unchanged, or undefined if the group does not respond. */
-  validate(
-    group: string,
-    reading: ShardReading,
-    onValidated: PendingValidation['onValidated'],
-  ): void {
+  validate(group: string, reading: ShardReading, done: PendingValidation['onValidated']): void {
     const waiting = this.#waiting.get(group);
-    if (waiting !== undefined) return void waiting.push({ reading, onValidated });
-    this.#waiting.set(group, [{ reading, onValidated }]);
+    if (waiting !== undefined) return void waiting.push({ reading, onValidated: done });
+    this.#waiting.set(group, [{ reading, onValidated: done }]);
     if (this.#waiting.size === 1) this.#clock.defer(() => this.#flush());
   }
 

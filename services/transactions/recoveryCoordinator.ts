@@ -37,7 +37,7 @@ const takeoverMaxMs = 2_000;
 const takeoverFactor = 4;
 
 /** An open transaction. `stop` cancels its takeover timer, or stops its coordinator. */
-interface WatchedTransaction {
+interface Watched {
   readonly id: number;
   readonly startMs: number;
   stop: Cancel;
@@ -54,7 +54,7 @@ const lostGroupResponses: Readonly<Record<'hold' | 'decide' | 'end', Participant
 
 export class RecoveryCoordinator<C, R> {
   readonly #options: RecoveryCoordinatorOptions<C, R>;
-  readonly #watched = new SequenceMap<WatchedTransaction>();
+  readonly #watched = new SequenceMap<Watched>();
   /** Moving average of the duration of transactions that needed no recovery, in ms. */
   #averageDurationMs = 0;
 
@@ -100,12 +100,7 @@ export class RecoveryCoordinator<C, R> {
       watched.isRecovering = true;
       watched.stop = () => coordinator.stop();
     });
-    const watched: WatchedTransaction = {
-      id,
-      startMs: clock.monotonicMs(),
-      stop,
-      isRecovering: false,
-    };
+    const watched: Watched = { id, startMs: clock.monotonicMs(), stop, isRecovering: false };
     this.#watched.set(id, watched);
   }
 

@@ -6,14 +6,10 @@ const nonTextPattern = /[\p{Cc}\uFFFD]/u;
 
 /** Returns undefined for values that JSON cannot represent. */
 export function valueText(value: unknown): string | undefined {
-  return JSON.stringify(value, bytesReplacer);
+  return JSON.stringify(value, showBytes);
 }
 
-function bytesReplacer(
-  this: Readonly<Record<string, unknown>>,
-  name: string,
-  value: unknown,
-): unknown {
+function showBytes(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
   // `value` has been through `toJSON`, which turns a Buffer into a plain object.
   const original = this[name];
   if (!(original instanceof Uint8Array)) return value;

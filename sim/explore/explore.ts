@@ -55,7 +55,7 @@ export class PrefixError extends Error {
 
 /** Returns the state after these lines. Throws a {@link PrefixError} if one cannot be taken. */
 function followPrefix(
-  stateSpace: StateSpace,
+  space: StateSpace,
   initial: ClusterState,
   lines: readonly string[],
 ): ClusterState {
@@ -65,21 +65,19 @@ function followPrefix(
     if (line === '') continue;
     const location = `line ${i + 1} of the prefix, "${line}"`;
     state =
-      line === 'DropMessages'
-        ? { ...state, messages: [] }
-        : takeLine(stateSpace, state, line, location);
+      line === 'DropMessages' ? { ...state, messages: [] } : takeLine(space, state, line, location);
   }
   return state;
 }
 
 function takeLine(
-  stateSpace: StateSpace,
+  space: StateSpace,
   state: ClusterState,
   line: string,
   location: string,
 ): ClusterState {
-  const enabled = stateSpace.actionsOf(state);
-  const lines = enabled.map((action) => actionLine(stateSpace, state, action));
+  const enabled = space.actionsOf(state);
+  const lines = enabled.map((action) => actionLine(space, state, action));
   const index = lines.includes(line)
     ? lines.indexOf(line)
     : lines.findIndex((candidate) => candidate.startsWith(line));
@@ -90,7 +88,7 @@ function takeLine(
       .join('; ');
     throw new PrefixError(`${location}: no such action is enabled; enabled: ${enabledText}`);
   }
-  const successor = stateSpace.successor(state, enabled[index]!);
+  const successor = space.successor(state, enabled[index]!);
   if ('state' in successor) return successor.state;
   const { detail } = 'broken' in successor ? successor.broken : { detail: successor.cut };
   throw new PrefixError(`${location}: ${detail}`);
@@ -224,11 +222,8 @@ function idsOf(servers: number): string[] {
 }
 
 function newServers(steps: ServerStepper, ids: readonly string[]): ServerStepResult[] {
-  const bootstrapEntry = firstEntry(Object.fromEntries(ids.map((id) => [id, ''])));
-  return ids.map((id) => ({
-    server: steps.restart(id, bootstrappedState(bootstrapEntry)),
-    sends: [],
-  }));
+  const entry = firstEntry(Object.fromEntries(ids.map((id) => [id, ''])));
+  return ids.map((id) => ({ server: steps.restart(id, bootstrappedState(entry)), sends: [] }));
 }
 
 function runningServers(steps: ServerStepper, views: readonly ServerView[]): ServerStepResult[] {

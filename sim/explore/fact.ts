@@ -35,7 +35,7 @@ export function factsOfServer(server: ExploredServer): Fact[] {
     facts.push({ text: 'has the vote of', subject, object });
   for (const object of context.votesRefused)
     facts.push({ text: 'was refused by', subject, object });
-  facts.push(...factsOfMembers(context), ...factsOfLeadership(context, durableNumber));
+  facts.push(...factsOfMembers(context), ...leaderFacts(context, durableNumber));
   if (writes.length === 0 && waiting.length === 0) return facts;
   const unsaved = Math.max(0, context.voteNumber - durableNumber);
   facts.push(
@@ -124,10 +124,7 @@ function factsOfMembers({ id: subject, configuration }: ServerContext): Fact[] {
   ];
 }
 
-function factsOfLeadership(
-  { id: subject, leadership }: ServerContext,
-  durableNumber: number,
-): Fact[] {
+function leaderFacts({ id: subject, leadership }: ServerContext, durableNumber: number): Fact[] {
   if (leadership === undefined) return [];
   const { noOpIndex, noOpWrite, durableIndex, progress } = leadership;
   const unsaved = Math.max(0, noOpWrite - durableNumber);

@@ -144,14 +144,10 @@ export class StepCache {
     }
   }
 
-  #apply(
-    before: ExploredServer,
-    name: ActionName,
-    envelopeId: number | undefined,
-  ): ServerStepResult {
+  #apply(before: ExploredServer, name: ActionName, envelope: number | undefined): ServerStepResult {
     const stepper = this.#stepper;
-    if (envelopeId !== undefined)
-      return stepper.step(before, this.envelopes.values[envelopeId]!.message);
+    if (envelope !== undefined)
+      return stepper.step(before, this.envelopes.values[envelope]!.message);
     if (name === 'Persisted') return stepper.persisted(before);
     if (name !== 'Restart')
       return stepper.step(before, actionEvents[name as keyof typeof actionEvents]);

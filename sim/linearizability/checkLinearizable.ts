@@ -220,11 +220,8 @@ class Partition<S, I, O> {
  * Merges the linearizations of the partitions. Each operation is placed at the earliest time that
  * its partition allows, which is never after its return.
  */
-function mergeOrders(
-  history: readonly Operation[],
-  partitions: readonly PartitionOrder[],
-): number[] {
-  const points = partitions.flatMap(({ order }) => {
+function mergeOrders(history: readonly Operation[], orders: readonly PartitionOrder[]): number[] {
+  const points = orders.flatMap(({ order }) => {
     let pointMs = Number.NEGATIVE_INFINITY;
     return order.map((index) => {
       pointMs = Math.max(pointMs, history[index]!.called);

@@ -5,7 +5,7 @@ import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Task } from './lab/task.js';
 import { appendTokens, checkTokens, token } from './lab/tokens.js';
-import type { Scenario } from './scenario.js';
+import { type Scenario, scenario } from './scenario.js';
 
 const roundCount = 3;
 const roundMs = 5_000;
@@ -43,15 +43,8 @@ interface RoundOptions {
  */
 function clerkRounds(row: string, name: string, options: RoundOptions): Scenario {
   const { servers = 5, unreliable = false, snapshots = false } = options;
-  return {
-    row,
-    name,
-    servers,
-    unreliable,
-    stateMachine: kvMachine,
-    ...(snapshots && limitedLog),
-    run: (lab) => runRounds(lab, options),
-  };
+  const settings = { servers, unreliable, stateMachine: kvMachine, ...(snapshots && limitedLog) };
+  return scenario(row, name, settings, (lab) => runRounds(lab, options));
 }
 
 function runRounds(lab: Lab, options: RoundOptions): void {
@@ -139,19 +132,14 @@ function* partitionLoop(lab: Lab, round: { readonly isOver: boolean }): Task {
   }
 }
 
-const speedSettings = { servers: 3, stateMachine: kvMachine } as const;
+const smallStore = { servers: 3, stateMachine: kvMachine };
+const largeStore = { ...smallStore, servers: 5 };
+const unreliableStore = { ...smallStore, unreliable: true };
+const limitedStore = { ...smallStore, ...limitedLog };
 
 /** A thousand sequential appends complete within 33.3 s. */
-const speed: Scenario = { ...speedSettings, row: 'K18', name: 'Speed', run: runSpeedTest };
-
-/** Like `speed`, with a limited log. */
-const speedWithSnapshots: Scenario = {
-  ...speedSettings,
-  ...limitedLog,
-  row: 'K18B',
-  name: 'SpeedWithSnapshots',
-  run: runSpeedTest,
-};
+const speed = scenario('K18', 'Speed', smallStore, runSpeedTest);
+const speedWithSnapshots = scenario('K18B', 'SpeedWithSnapshots', limitedStore, runSpeedTest);
 
 function runSpeedTest(lab: Lab): void {
   const clerks = new Clerks(lab);
@@ -167,116 +155,89 @@ function runSpeedTest(lab: Lab): void {
 }
 
 /** Several clients append to one key over an unreliable network. Nothing is lost or duplicated. */
-const unreliableOneKey: Scenario = {
-  row: 'K19',
-  name: 'UnreliableOneKey',
-  servers: 3,
-  stateMachine: kvMachine,
-  unreliable: true,
-  run(lab) {
-    const clerks = new Clerks(lab);
-    const reader = clerks.clerk();
-    clerks.perform(reader.put('k', ''));
-    const clients = [0, 1, 2, 3, 4];
-    const appending = clients.map((client) =>
-      lab.spawn(appendTokens(clerks.clerk(), client, 'k', 10)),
-    );
-    lab.join(appending, 60_000);
-    const value = clerks.perform(reader.get('k'));
-    for (const client of clients) checkTokens(client, value, 10);
-    const allTokens = clients.flatMap((client) =>
-      [...Array(10).keys()].map((i) => token(client, i)),
-    );
-    assertThat(
-      value?.length === allTokens.join('').length,
-      'the value contains more than was appended',
-    );
-    clerks.checkHistory(true);
-  },
-};
+const unreliableOneKey = scenario('K19', 'UnreliableOneKey', unreliableStore, (lab) => {
+  const clerks = new Clerks(lab);
+  const reader = clerks.clerk();
+  clerks.perform(reader.put('k', ''));
+  const clients = [0, 1, 2, 3, 4];
+  const appending = clients.map((client) =>
+    lab.spawn(appendTokens(clerks.clerk(), client, 'k', 10)),
+  );
+  lab.join(appending, 60_000);
+  const value = clerks.perform(reader.get('k'));
+  for (const client of clients) checkTokens(client, value, 10);
+  const allTokens = clients.flatMap((client) => [...Array(10).keys()].map((i) => token(client, i)));
+  assertThat(
+    value?.length === allTokens.join('').length,
+    'the value contains more than was appended',
+  );
+  clerks.checkHistory(true);
+});
 
 /** The majority makes progress, and requests to the minority wait until the partition heals. */
-const onePartition: Scenario = {
-  row: 'K20',
-  name: 'OnePartition',
-  servers: 5,
-  stateMachine: kvMachine,
-  run(lab) {
-    const clerks = new Clerks(lab);
-    clerks.perform(clerks.clerk().put('1', '13'));
-    const leader = lab.checkOneLeader();
-    const minority = [leader, lab.after(leader)];
-    lab.partition(minority);
-    const majorityClerk = clerks.clerk(lab.after(leader, 2));
-    clerks.perform(majorityClerk.put('1', '14'));
-    clerks.checkValue(majorityClerk, '1', '14');
-    const putting = lab.spawn(clerks.clerk(minority[0]).put('1', '15'));
-    const getting = lab.spawn(clerks.clerk(minority[1]).get('1'));
-    lab.sleep(labElectionTimeoutMs);
-    assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
-    clerks.checkValue(majorityClerk, '1', '14');
-    clerks.perform(majorityClerk.put('1', '16'));
-    clerks.checkValue(majorityClerk, '1', '16');
-    assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
-    lab.heal();
-    lab.sleep(labElectionTimeoutMs);
-    lab.join([putting, getting], 3_000);
-    clerks.checkValue(clerks.clerk(), '1', '15');
-    clerks.checkHistory(true);
-  },
-};
-
-const storeSnapshotSettings = { servers: 3, stateMachine: kvMachine, ...limitedLog } as const;
+const onePartition = scenario('K20', 'OnePartition', largeStore, (lab) => {
+  const clerks = new Clerks(lab);
+  clerks.perform(clerks.clerk().put('1', '13'));
+  const leader = lab.checkOneLeader();
+  const minority = [leader, lab.after(leader)];
+  lab.partition(minority);
+  const majorityClerk = clerks.clerk(lab.after(leader, 2));
+  clerks.perform(majorityClerk.put('1', '14'));
+  clerks.checkValue(majorityClerk, '1', '14');
+  const putting = lab.spawn(clerks.clerk(minority[0]).put('1', '15'));
+  const getting = lab.spawn(clerks.clerk(minority[1]).get('1'));
+  lab.sleep(labElectionTimeoutMs);
+  assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
+  clerks.checkValue(majorityClerk, '1', '14');
+  clerks.perform(majorityClerk.put('1', '16'));
+  clerks.checkValue(majorityClerk, '1', '16');
+  assertThat(!putting.isOver && !getting.isOver, 'the minority responded');
+  lab.heal();
+  lab.sleep(labElectionTimeoutMs);
+  lab.join([putting, getting], 3_000);
+  clerks.checkValue(clerks.clerk(), '1', '15');
+  clerks.checkHistory(true);
+});
 
 /** A partitioned server receives a snapshot, and forms a majority with an up-to-date server. */
-const snapshotRpc: Scenario = {
-  ...storeSnapshotSettings,
-  row: 'K21',
-  name: 'SnapshotRPC',
-  run(lab) {
-    const clerks = new Clerks(lab);
-    const clerk = clerks.clerk(0);
-    clerks.perform(clerk.put('a', 'A'));
-    clerks.checkValue(clerk, 'a', 'A');
-    lab.partition([2]);
-    for (let i = 0; i < 50; i++) clerks.perform(clerk.put(String(i), String(i)));
-    lab.sleep(labElectionTimeoutMs);
-    clerks.perform(clerk.put('b', 'B'));
-    lab.checkRaftState(raftStateBytesMax);
-    lab.partition([1]);
-    clerks.perform(clerk.put('c', 'C'));
-    clerks.perform(clerk.put('d', 'D'));
-    const values = { a: 'A', b: 'B', 1: '1', 49: '49' };
-    for (const [key, value] of Object.entries(values)) clerks.checkValue(clerk, key, value);
-    lab.heal();
-    clerks.perform(clerk.put('e', 'E'));
-    const finalValues = { c: 'C', d: 'D', e: 'E', 1: '1' };
-    for (const [key, value] of Object.entries(finalValues)) clerks.checkValue(clerk, key, value);
-    clerks.checkHistory();
-  },
-};
+const snapshotRpc = scenario('K21', 'SnapshotRPC', limitedStore, (lab) => {
+  const clerks = new Clerks(lab);
+  const clerk = clerks.clerk(0);
+  clerks.perform(clerk.put('a', 'A'));
+  clerks.checkValue(clerk, 'a', 'A');
+  lab.partition([2]);
+  for (let i = 0; i < 50; i++) clerks.perform(clerk.put(String(i), String(i)));
+  lab.sleep(labElectionTimeoutMs);
+  clerks.perform(clerk.put('b', 'B'));
+  lab.checkRaftState(raftStateBytesMax);
+  lab.partition([1]);
+  clerks.perform(clerk.put('c', 'C'));
+  clerks.perform(clerk.put('d', 'D'));
+  const values = { a: 'A', b: 'B', 1: '1', 49: '49' };
+  for (const [key, value] of Object.entries(values)) clerks.checkValue(clerk, key, value);
+  lab.heal();
+  clerks.perform(clerk.put('e', 'E'));
+  const finalValues = { c: 'C', d: 'D', e: 'E', 1: '1' };
+  for (const [key, value] of Object.entries(finalValues)) clerks.checkValue(clerk, key, value);
+  clerks.checkHistory();
+});
 
 /** The size of a snapshot depends on the store's contents, not on its history. */
-const snapshotSize: Scenario = {
-  ...storeSnapshotSettings,
-  row: 'K22',
-  name: 'SnapshotSize',
-  run(lab) {
-    const largest = { bytes: 0 };
-    watchSnapshots(lab, largest);
-    const clerks = new Clerks(lab);
-    const clerk = clerks.clerk();
-    for (let i = 0; i < 200; i++) {
-      for (const value of ['0', '1']) {
-        clerks.perform(clerk.put('x', value));
-        clerks.checkValue(clerk, 'x', value);
-      }
+const snapshotSize = scenario('K22', 'SnapshotSize', limitedStore, (lab) => {
+  const largest = { bytes: 0 };
+  watchSnapshots(lab, largest);
+  const clerks = new Clerks(lab);
+  const clerk = clerks.clerk();
+  for (let i = 0; i < 200; i++) {
+    for (const value of ['0', '1']) {
+      clerks.perform(clerk.put('x', value));
+      clerks.checkValue(clerk, 'x', value);
     }
-    lab.checkRaftState(raftStateBytesMax);
-    assertThat(largest.bytes > 0 && largest.bytes <= 500, `a snapshot has ${largest.bytes} bytes`);
-    clerks.checkHistory();
-  },
-};
+  }
+  lab.checkRaftState(raftStateBytesMax);
+  assertThat(largest.bytes > 0 && largest.bytes <= 500, `a snapshot has ${largest.bytes} bytes`);
+  clerks.checkHistory();
+});
 
 function watchSnapshots(lab: Lab, largest: { bytes: number }): void {
   lab.checkOneLeader();
@@ -291,7 +252,8 @@ const restarts = true;
 const partitions = true;
 const unreliable = true;
 const snapshots = true;
-const manyClients = { clients: 15, servers: 7, unreliable, restarts, partitions, randomKeys: true };
+const allFaults = { unreliable, restarts, partitions };
+const manyClients = { clients: 15, servers: 7, ...allFaults, randomKeys: true };
 
 export const kvScenarios: readonly Scenario[] = [
   clerkRounds('K1', 'Basic', { clients: 1 }),
@@ -303,12 +265,7 @@ export const kvScenarios: readonly Scenario[] = [
   clerkRounds('K7', 'PersistConcurrent', { clients: 5, restarts }),
   clerkRounds('K8', 'PersistConcurrentUnreliable', { clients: 5, unreliable, restarts }),
   clerkRounds('K9', 'PersistPartition', { clients: 5, restarts, partitions }),
-  clerkRounds('K10', 'PersistPartitionUnreliable', {
-    clients: 5,
-    unreliable,
-    restarts,
-    partitions,
-  }),
+  clerkRounds('K10', 'PersistPartitionUnreliable', { clients: 5, ...allFaults }),
   clerkRounds('K11', 'PersistPartitionUnreliableLinearizable', manyClients),
   clerkRounds('K12', 'SnapshotRecover', { clients: 1, restarts, snapshots }),
   clerkRounds('K13', 'SnapshotRecoverManyClients', { clients: 20, restarts, snapshots }),
@@ -316,9 +273,7 @@ export const kvScenarios: readonly Scenario[] = [
   clerkRounds('K15', 'SnapshotUnreliableRecover', { clients: 5, unreliable, restarts, snapshots }),
   clerkRounds('K16', 'SnapshotUnreliableRecoverConcurrentPartition', {
     clients: 5,
-    unreliable,
-    restarts,
-    partitions,
+    ...allFaults,
     snapshots,
   }),
   clerkRounds('K17', 'SnapshotUnreliableRecoverConcurrentPartitionLinearizable', {

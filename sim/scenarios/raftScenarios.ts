@@ -2,161 +2,54 @@
 import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Task } from './lab/task.js';
-import type { Scenario } from './scenario.js';
+import { type Scenario, scenario } from './scenario.js';
 
 /** A server takes a snapshot when the index of its next command is a multiple of this. */
 const snapshotEvery = 10;
 const raftStateBytesMax = 2_000;
 
 /** No trailing entries are kept after a snapshot. */
-const snapshotSettings = {
-  servers: 3,
-  snapshotEvery,
-  settings: { trailingEntriesMax: 0 },
-} as const;
-
-type VictimFault = 'none' | 'cut' | 'crash';
-
-/** The log stays short. */
-const snapshotBasic = snapshotScenario('R22', 'SnapshotBasic', 'none');
-/** A server that was disconnected receives a snapshot. */
-const snapshotInstall = snapshotScenario('R23', 'SnapshotInstall', 'cut');
-const snapshotInstallUnreliable = snapshotScenario('R24', 'SnapshotInstallUnreliable', 'cut', true);
-/** A server that was down receives a snapshot. */
-const snapshotInstallCrash = snapshotScenario('R25', 'SnapshotInstallCrash', 'crash');
-const snapshotInstallUnCrash = snapshotScenario('R26', 'SnapshotInstallUnCrash', 'crash', true);
-
-/** Nothing is lost when all servers crash. */
-const snapshotAllCrash: Scenario = {
-  ...snapshotSettings,
-  row: 'R27',
-  name: 'SnapshotAllCrash',
-  run(lab) {
-    agreeOnRandomCommand(lab, 3);
-    for (let i = 0; i < 5; i++) {
-      const count = randomCommandCount(lab);
-      for (let j = 0; j < count; j++) agreeOnRandomCommand(lab, 3);
-      const before = agreeOnRandomCommand(lab, 3);
-      lab.crash(...lab.numbers);
-      lab.restart(...lab.numbers);
-      const after = agreeOnRandomCommand(lab, 3);
-      assertThat(after >= before + 1, `index ${after} was assigned after ${before}`);
-    }
-  },
-};
-
-/** A snapshot survives when later entries are persisted after a restart. */
-const snapshotInit: Scenario = {
-  ...snapshotSettings,
-  row: 'R28',
-  name: 'SnapshotInit',
-  run(lab) {
-    for (let i = 0; i < 1 + snapshotEvery + 1; i++) agreeOnRandomCommand(lab, 3);
-    for (let restarts = 0; restarts < 2; restarts++) {
-      lab.crash(...lab.numbers);
-      lab.restart(...lab.numbers);
-      agreeOnRandomCommand(lab, 3);
-    }
-  },
-};
-
-function snapshotScenario(
-  row: string,
-  name: string,
-  fault: VictimFault,
-  unreliable = false,
-): Scenario {
-  const run = (lab: Lab) => {
-    agreeOnRandomCommand(lab, 3);
-    let leader = lab.checkOneLeader();
-    for (let i = 0; i < 30; i++) {
-      runIteration(lab, leader, i, fault);
-      if (fault !== 'none') leader = lab.checkOneLeader();
-    }
-    assertThat(lab.applied.snapshots > 0, 'no snapshot was taken');
-  };
-  return { ...snapshotSettings, row, name, unreliable, run };
-}
-
-/** In every third iteration the leader is the victim, and a follower gets the commands. */
-function runIteration(lab: Lab, leader: number, i: number, fault: VictimFault): void {
-  const isLeaderVictim = i % 3 === 1;
-  const other = lab.after(leader);
-  const victim = isLeaderVictim ? leader : other;
-  const sender = isLeaderVictim ? other : leader;
-  if (fault === 'cut') lab.disconnect(victim);
-  if (fault === 'crash') lab.crash(victim);
-  if (fault !== 'none') agreeOnRandomCommand(lab, 2);
-  const count = randomCommandCount(lab);
-  for (let j = 0; j < count; j++) lab.start(sender, lab.draw(2 ** 31));
-  agreeOnRandomCommand(lab, fault === 'none' ? 3 : 2);
-  lab.checkRaftState(raftStateBytesMax - 1);
-  if (fault === 'none') return;
-  lab.restart(victim);
-  agreeOnRandomCommand(lab, 3);
-}
-
-function agreeOnRandomCommand(lab: Lab, servers: number): number {
-  return lab.agreeOn(lab.draw(2 ** 31), servers, true);
-}
-
-function randomCommandCount(lab: Lab): number {
-  return snapshotEvery / 2 + lab.draw(snapshotEvery);
-}
+const snapshotSettings = { servers: 3, snapshotEvery, settings: { trailingEntriesMax: 0 } };
+const fiveUnreliable = { servers: 5, unreliable: true };
 
 /** A leader is elected and all servers keep its term. The labs only warn if the term changes. */
-const initialElection: Scenario = {
-  row: 'R1',
-  name: 'InitialElection',
-  servers: 3,
-  run(lab) {
-    lab.checkOneLeader();
-    lab.sleep(50);
-    const term = lab.checkTerms();
-    assertThat(term >= 1, `the term is ${term}`);
-    lab.sleep(2 * labElectionTimeoutMs);
-    assertThat(lab.checkTerms() === term, `the term was ${term}, and changed without a reason`);
-    lab.checkOneLeader();
-  },
-};
+const initialElection = scenario('R1', 'InitialElection', { servers: 3 }, (lab) => {
+  lab.checkOneLeader();
+  lab.sleep(50);
+  const term = lab.checkTerms();
+  assertThat(term >= 1, `the term is ${term}`);
+  lab.sleep(2 * labElectionTimeoutMs);
+  assertThat(lab.checkTerms() === term, `the term was ${term}, and changed without a reason`);
+  lab.checkOneLeader();
+});
 
 /** A disconnected leader is replaced, and there is no leader without a majority. */
-const reElection: Scenario = {
-  row: 'R2',
-  name: 'ReElection',
-  servers: 3,
-  run(lab) {
-    const first = lab.checkOneLeader();
-    lab.disconnect(first);
-    lab.checkOneLeader();
-    lab.connect(first);
-    const second = checkOnlyLeader(lab);
-    lab.disconnect(second, lab.after(second));
-    lab.sleep(2 * labElectionTimeoutMs);
-    lab.checkNoLeader();
-    lab.connect(lab.after(second));
-    lab.checkOneLeader();
-    lab.connect(second);
-    checkOnlyLeader(lab);
-  },
-};
+const reElection = scenario('R2', 'ReElection', { servers: 3 }, (lab) => {
+  const first = lab.checkOneLeader();
+  lab.disconnect(first);
+  lab.checkOneLeader();
+  lab.connect(first);
+  const second = checkOnlyLeader(lab);
+  lab.disconnect(second, lab.after(second));
+  lab.sleep(2 * labElectionTimeoutMs);
+  lab.checkNoLeader();
+  lab.connect(lab.after(second));
+  lab.checkOneLeader();
+  lab.connect(second);
+  checkOnlyLeader(lab);
+});
 
 /** There is a leader whenever a majority is connected. */
-const manyElections: Scenario = {
-  row: 'R3',
-  name: 'ManyElections',
-  servers: 7,
-  run(lab) {
+const manyElections = scenario('R3', 'ManyElections', { servers: 7 }, (lab) => {
+  lab.checkOneLeader();
+  for (let round = 0; round < 9; round++) {
+    const disconnected = [lab.draw(7), lab.draw(7), lab.draw(7)];
+    lab.disconnect(...disconnected);
     lab.checkOneLeader();
-    for (let round = 0; round < 9; round++) {
-      const disconnected = [lab.draw(7), lab.draw(7), lab.draw(7)];
-      lab.disconnect(...disconnected);
-      lab.checkOneLeader();
-      lab.connect(...disconnected);
-    }
-    lab.checkOneLeader();
-  },
-};
+    lab.connect(...disconnected);
+  }
+  lab.checkOneLeader();
+});
 
 /** Asserts that exactly one connected server considers itself leader, in any term. */
 function checkOnlyLeader(lab: Lab): number {
@@ -166,74 +59,54 @@ function checkOnlyLeader(lab: Lab): number {
 }
 
 /** Commands are committed at indexes 1, 2 and 3, and nothing is committed there earlier. */
-const basicAgree: Scenario = {
-  row: 'R4',
-  name: 'BasicAgree',
-  servers: 3,
-  run(lab) {
-    for (const index of [1, 2, 3]) {
-      lab.checkUncommitted(index);
-      agreeAt(lab, index, index * 100);
-    }
-  },
-};
+const basicAgree = scenario('R4', 'BasicAgree', { servers: 3 }, (lab) => {
+  for (const index of [1, 2, 3]) {
+    lab.checkUncommitted(index);
+    agreeAt(lab, index, index * 100);
+  }
+});
 
 /** A command crosses the network once for each follower. The bytes of responses count too. */
-const rpcBytes: Scenario = {
-  row: 'R5',
-  name: 'RPCBytes',
-  servers: 3,
-  run(lab) {
-    agreeAt(lab, 1, 99);
-    const before = lab.sent.bytes;
-    for (let index = 2; index <= 11; index++) agreeAt(lab, index, randomText(lab, 5_000));
-    const bytes = lab.sent.bytes - before;
-    assertThat(bytes <= 200_000, `ten commands of 5,000 bytes took ${bytes} bytes`);
-  },
-};
+const rpcBytes = scenario('R5', 'RPCBytes', { servers: 3 }, (lab) => {
+  agreeAt(lab, 1, 99);
+  const before = lab.sent.bytes;
+  for (let index = 2; index <= 11; index++) agreeAt(lab, index, randomText(lab, 5_000));
+  const bytes = lab.sent.bytes - before;
+  assertThat(bytes <= 200_000, `ten commands of 5,000 bytes took ${bytes} bytes`);
+});
 
 /** Concurrent commands are all committed if the term does not change. */
-const concurrentStarts: Scenario = {
-  row: 'R10',
-  name: 'ConcurrentStarts',
-  servers: 3,
-  run(lab) {
-    for (let attempt = 0; attempt < 5; attempt++) {
-      if (attempt > 0) lab.sleep(3 * labElectionTimeoutMs);
-      const leader = lab.checkOneLeader();
-      const first = lab.start(leader, 1);
-      if (first === undefined) continue;
-      const started = [100, 101, 102, 103, 104].map((command) => lab.mustStart(leader, command));
-      const applied = started.map(({ index }) => lab.wait(index, lab.servers, first.term));
-      if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
-      const missing = [100, 101, 102, 103, 104].filter((command) => !applied.includes(command));
-      assertThat(missing.length === 0, `${missing.join(', ')} is not committed`);
-      return;
-    }
-    assertThat(false, 'the term changed in every attempt');
-  },
-};
+const concurrentStarts = scenario('R10', 'ConcurrentStarts', { servers: 3 }, (lab) => {
+  for (let attempt = 0; attempt < 5; attempt++) {
+    if (attempt > 0) lab.sleep(3 * labElectionTimeoutMs);
+    const leader = lab.checkOneLeader();
+    const first = lab.start(leader, 1);
+    if (first === undefined) continue;
+    const started = [100, 101, 102, 103, 104].map((command) => lab.mustStart(leader, command));
+    const applied = started.map(({ index }) => lab.wait(index, lab.servers, first.term));
+    if (lab.numbers.some((server) => lab.term(server) !== first.term)) continue;
+    const missing = [100, 101, 102, 103, 104].filter((command) => !applied.includes(command));
+    assertThat(missing.length === 0, `${missing.join(', ')} is not committed`);
+    return;
+  }
+  assertThat(false, 'the term changed in every attempt');
+});
 
 /**
  * Elections, agreement and idleness take few messages. As in the labs, a request and its response
  * are one RPC, except for agreement, where both count. The labs expect ten heartbeats a second to
  * each follower; our default of twenty is still within their limit.
  */
-const rpcCount: Scenario = {
-  row: 'R13',
-  name: 'Count',
-  servers: 3,
-  run(lab) {
-    lab.checkOneLeader();
-    const { rpcs } = lab;
-    assertThat(rpcs >= 1 && rpcs <= 30, `an election took ${rpcs} RPCs`);
-    assertThat(agreeInOneTerm(lab), 'the term changed in every attempt');
-    const before = lab.rpcs;
-    lab.sleep(labElectionTimeoutMs);
-    const idle = lab.rpcs - before;
-    assertThat(idle <= 60, `a second of idleness took ${idle} RPCs`);
-  },
-};
+const rpcCount = scenario('R13', 'Count', { servers: 3 }, (lab) => {
+  lab.checkOneLeader();
+  const { rpcs } = lab;
+  assertThat(rpcs >= 1 && rpcs <= 30, `an election took ${rpcs} RPCs`);
+  assertThat(agreeInOneTerm(lab), 'the term changed in every attempt');
+  const before = lab.rpcs;
+  lab.sleep(labElectionTimeoutMs);
+  const idle = lab.rpcs - before;
+  assertThat(idle <= 60, `a second of idleness took ${idle} RPCs`);
+});
 
 /** Submits 12 commands and checks the message count. Returns false if the term kept changing. */
 function agreeInOneTerm(lab: Lab): boolean {
@@ -275,138 +148,108 @@ function randomText(lab: Lab, length: number): string {
 }
 
 /** Two of three servers can commit. A leader on its own accepts a command but never commits it. */
-const followerFailure: Scenario = {
-  row: 'R6',
-  name: 'FollowerFailure',
-  servers: 3,
-  run(lab) {
-    lab.agreeOn(101, 3);
-    const leader = lab.checkOneLeader();
-    lab.disconnect(lab.after(leader));
-    lab.agreeOn(102, 2);
-    lab.sleep(labElectionTimeoutMs);
-    lab.agreeOn(103, 2);
-    const last = lab.checkOneLeader();
-    lab.disconnect(lab.after(last), lab.after(last, 2));
-    const { index } = lab.mustStart(last, 104);
-    assertThat(index === 4, `the command went to ${index}, not 4`);
-    lab.sleep(2 * labElectionTimeoutMs);
-    lab.checkUncommitted(4);
-  },
-};
+const followerFailure = scenario('R6', 'FollowerFailure', { servers: 3 }, (lab) => {
+  lab.agreeOn(101, 3);
+  const leader = lab.checkOneLeader();
+  lab.disconnect(lab.after(leader));
+  lab.agreeOn(102, 2);
+  lab.sleep(labElectionTimeoutMs);
+  lab.agreeOn(103, 2);
+  const last = lab.checkOneLeader();
+  lab.disconnect(lab.after(last), lab.after(last, 2));
+  const { index } = lab.mustStart(last, 104);
+  assertThat(index === 4, `the command went to ${index}, not 4`);
+  lab.sleep(2 * labElectionTimeoutMs);
+  lab.checkUncommitted(4);
+});
 
 /** Like `followerFailure`, but the leaders are disconnected. */
-const leaderFailure: Scenario = {
-  row: 'R7',
-  name: 'LeaderFailure',
-  servers: 3,
-  run(lab) {
-    lab.agreeOn(101, 3);
-    lab.disconnect(lab.checkOneLeader());
-    lab.agreeOn(102, 2);
-    lab.sleep(labElectionTimeoutMs);
-    lab.agreeOn(103, 2);
-    lab.disconnect(lab.checkOneLeader());
-    for (const server of lab.numbers) lab.start(server, 104);
-    lab.sleep(2 * labElectionTimeoutMs);
-    lab.checkUncommitted(4);
-  },
-};
+const leaderFailure = scenario('R7', 'LeaderFailure', { servers: 3 }, (lab) => {
+  lab.agreeOn(101, 3);
+  lab.disconnect(lab.checkOneLeader());
+  lab.agreeOn(102, 2);
+  lab.sleep(labElectionTimeoutMs);
+  lab.agreeOn(103, 2);
+  lab.disconnect(lab.checkOneLeader());
+  for (const server of lab.numbers) lab.start(server, 104);
+  lab.sleep(2 * labElectionTimeoutMs);
+  lab.checkUncommitted(4);
+});
 
 /** A follower that reconnects catches up. */
-const failAgree: Scenario = {
-  row: 'R8',
-  name: 'FailAgree',
-  servers: 3,
-  run(lab) {
-    lab.agreeOn(101, 3);
-    const follower = lab.after(lab.checkOneLeader());
-    lab.disconnect(follower);
-    lab.agreeOn(102, 2);
-    lab.agreeOn(103, 2);
-    lab.sleep(labElectionTimeoutMs);
-    lab.agreeOn(104, 2);
-    lab.agreeOn(105, 2);
-    lab.connect(follower);
-    lab.agreeOn(106, 3, true);
-    lab.sleep(labElectionTimeoutMs);
-    lab.agreeOn(107, 3, true);
-  },
-};
+const failAgree = scenario('R8', 'FailAgree', { servers: 3 }, (lab) => {
+  lab.agreeOn(101, 3);
+  const follower = lab.after(lab.checkOneLeader());
+  lab.disconnect(follower);
+  lab.agreeOn(102, 2);
+  lab.agreeOn(103, 2);
+  lab.sleep(labElectionTimeoutMs);
+  lab.agreeOn(104, 2);
+  lab.agreeOn(105, 2);
+  lab.connect(follower);
+  lab.agreeOn(106, 3, true);
+  lab.sleep(labElectionTimeoutMs);
+  lab.agreeOn(107, 3, true);
+});
 
 /** Two of five servers commit nothing. Their entry may later survive or be replaced. */
-const failNoAgree: Scenario = {
-  row: 'R9',
-  name: 'FailNoAgree',
-  servers: 5,
-  run(lab) {
-    lab.agreeOn(10, 5);
-    const leader = lab.checkOneLeader();
-    const disconnected = [1, 2, 3].map((offset) => lab.after(leader, offset));
-    lab.disconnect(...disconnected);
-    const { index } = lab.mustStart(leader, 20);
-    assertThat(index === 2, `the command went to ${index}, not 2`);
-    lab.sleep(2 * labElectionTimeoutMs);
-    lab.checkUncommitted(2);
-    lab.connect(...disconnected);
-    const next = lab.mustStart(lab.checkOneLeader(), 30).index;
-    assertThat(next === 2 || next === 3, `the command went to ${next}, not 2 or 3`);
-    lab.agreeOn(1_000, 5, true);
-  },
-};
+const failNoAgree = scenario('R9', 'FailNoAgree', { servers: 5 }, (lab) => {
+  lab.agreeOn(10, 5);
+  const leader = lab.checkOneLeader();
+  const disconnected = [1, 2, 3].map((offset) => lab.after(leader, offset));
+  lab.disconnect(...disconnected);
+  const { index } = lab.mustStart(leader, 20);
+  assertThat(index === 2, `the command went to ${index}, not 2`);
+  lab.sleep(2 * labElectionTimeoutMs);
+  lab.checkUncommitted(2);
+  lab.connect(...disconnected);
+  const next = lab.mustStart(lab.checkOneLeader(), 30).index;
+  assertThat(next === 2 || next === 3, `the command went to ${next}, not 2 or 3`);
+  lab.agreeOn(1_000, 5, true);
+});
 
 /** The entries that a disconnected leader accepted are discarded, and do not block agreement. */
-const rejoinWithStaleEntries: Scenario = {
-  row: 'R11',
-  name: 'Rejoin',
-  servers: 3,
-  run(lab) {
-    lab.agreeOn(101, 3, true);
-    const first = lab.checkOneLeader();
-    lab.disconnect(first);
-    for (const orphan of [102, 103, 104]) lab.mustStart(first, orphan);
-    lab.agreeOn(103, 2, true);
-    const second = lab.checkOneLeader();
-    lab.disconnect(second);
-    lab.connect(first);
-    lab.agreeOn(104, 2, true);
-    lab.connect(second);
-    lab.agreeOn(105, 3, true);
-    const committed = lab.applied.commands;
-    assertThat(committed.join(' ') === '101 103 104 105', `committed: ${committed.join(' ')}`);
-  },
-};
+const rejoinWithStaleEntries = scenario('R11', 'Rejoin', { servers: 3 }, (lab) => {
+  lab.agreeOn(101, 3, true);
+  const first = lab.checkOneLeader();
+  lab.disconnect(first);
+  for (const orphan of [102, 103, 104]) lab.mustStart(first, orphan);
+  lab.agreeOn(103, 2, true);
+  const second = lab.checkOneLeader();
+  lab.disconnect(second);
+  lab.connect(first);
+  lab.agreeOn(104, 2, true);
+  lab.connect(second);
+  lab.agreeOn(105, 3, true);
+  const committed = lab.applied.commands;
+  assertThat(committed.join(' ') === '101 103 104 105', `committed: ${committed.join(' ')}`);
+});
 
 /** Logs that diverge by many entries over several terms converge quickly. */
-const backup: Scenario = {
-  row: 'R12',
-  name: 'Backup',
-  servers: 5,
-  run(lab) {
-    agreeRepeatedly(lab, 1, 5);
-    const first = lab.checkOneLeader();
-    const [follower, ...others] = [1, 2, 3, 4].map((offset) => lab.after(first, offset));
-    lab.disconnect(...others);
-    submitUncommittable(lab, first, 50);
-    lab.sleep(500);
-    lab.disconnect(first, follower!);
-    lab.connect(...others);
-    agreeRepeatedly(lab, 50, 3);
-    const second = lab.checkOneLeader();
-    const third = others.find((server) => server !== second)!;
-    lab.disconnect(third);
-    submitUncommittable(lab, second, 50);
-    lab.sleep(500);
-    lab.disconnect(...lab.numbers);
-    lab.connect(first, follower!, third);
-    agreeRepeatedly(lab, 50, 3);
-    lab.connect(...lab.numbers);
-    agreeRepeatedly(lab, 1, 5);
-  },
-};
+const backup = scenario('R12', 'Backup', { servers: 5 }, (lab) => {
+  agreeRepeatedly(lab, 1, 5);
+  const first = lab.checkOneLeader();
+  const [follower, ...others] = [1, 2, 3, 4].map((offset) => lab.after(first, offset));
+  lab.disconnect(...others);
+  submitUncommittable(lab, first, 50);
+  lab.sleep(500);
+  lab.disconnect(first, follower!);
+  lab.connect(...others);
+  agreeRepeatedly(lab, 50, 3);
+  const second = lab.checkOneLeader();
+  const third = others.find((server) => server !== second)!;
+  lab.disconnect(third);
+  submitUncommittable(lab, second, 50);
+  lab.sleep(500);
+  lab.disconnect(...lab.numbers);
+  lab.connect(first, follower!, third);
+  agreeRepeatedly(lab, 50, 3);
+  lab.connect(...lab.numbers);
+  agreeRepeatedly(lab, 1, 5);
+});
 
 function agreeRepeatedly(lab: Lab, count: number, servers: number): void {
-  for (let i = 0; i < count; i++) lab.agreeOn(lab.draw(2 ** 31), servers, true);
+  for (let i = 0; i < count; i++) agreeOnRandomCommand(lab, servers);
 }
 
 /** Submits commands to a leader that cannot commit them. */
@@ -415,123 +258,97 @@ function submitUncommittable(lab: Lab, leader: number, count: number): void {
 }
 
 /** Restarts all servers, then the leader, then a leader and a follower that each miss an entry. */
-const persist1: Scenario = {
-  row: 'R14',
-  name: 'Persist1',
-  servers: 3,
-  run(lab) {
-    lab.agreeOn(11, 3, true);
-    lab.crash(...lab.numbers);
-    lab.restart(...lab.numbers);
-    lab.agreeOn(12, 3, true);
-    const first = lab.checkOneLeader();
-    lab.crash(first);
-    lab.restart(first);
-    lab.agreeOn(13, 3, true);
-    const second = lab.checkOneLeader();
-    lab.crash(second);
-    lab.agreeOn(14, 2, true);
-    lab.restart(second);
-    const applied = lab.wait(4, 3);
-    assertThat(applied === 14, `${String(applied)} is at 4, not 14`);
-    const follower = lab.after(lab.checkOneLeader());
-    lab.crash(follower);
-    lab.agreeOn(15, 2, true);
-    lab.restart(follower);
-    lab.agreeOn(16, 3, true);
-  },
-};
+const persist1 = scenario('R14', 'Persist1', { servers: 3 }, (lab) => {
+  lab.agreeOn(11, 3, true);
+  lab.crash(...lab.numbers);
+  lab.restart(...lab.numbers);
+  lab.agreeOn(12, 3, true);
+  const first = lab.checkOneLeader();
+  lab.crash(first);
+  lab.restart(first);
+  lab.agreeOn(13, 3, true);
+  const second = lab.checkOneLeader();
+  lab.crash(second);
+  lab.agreeOn(14, 2, true);
+  lab.restart(second);
+  const applied = lab.wait(4, 3);
+  assertThat(applied === 14, `${String(applied)} is at 4, not 14`);
+  const follower = lab.after(lab.checkOneLeader());
+  lab.crash(follower);
+  lab.agreeOn(15, 2, true);
+  lab.restart(follower);
+  lab.agreeOn(16, 3, true);
+});
 
 /** Successive majorities share only one server. The other servers are crashed. */
-const persist2: Scenario = {
-  row: 'R15',
-  name: 'Persist2',
-  servers: 5,
-  run(lab) {
-    let command = 10;
-    for (let round = 0; round < 5; round++) {
-      lab.agreeOn(++command, 5, true);
-      const leader = lab.checkOneLeader();
-      const [a, b, c, d] = [1, 2, 3, 4].map((offset) => lab.after(leader, offset));
-      lab.crash(a!, b!);
-      lab.agreeOn(++command, 3, true);
-      lab.crash(leader, c!, d!);
-      lab.restart(a!, b!);
-      lab.sleep(labElectionTimeoutMs);
-      lab.restart(c!);
-      lab.agreeOn(++command, 3, true);
-      lab.restart(d!, leader);
-    }
-    lab.agreeOn(1_000, 5, true);
-  },
-};
+const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
+  let command = 10;
+  for (let round = 0; round < 5; round++) {
+    lab.agreeOn(++command, 5, true);
+    const leader = lab.checkOneLeader();
+    const [a, b, c, d] = [1, 2, 3, 4].map((offset) => lab.after(leader, offset));
+    lab.crash(a!, b!);
+    lab.agreeOn(++command, 3, true);
+    lab.crash(leader, c!, d!);
+    lab.restart(a!, b!);
+    lab.sleep(labElectionTimeoutMs);
+    lab.restart(c!);
+    lab.agreeOn(++command, 3, true);
+    lab.restart(d!, leader);
+  }
+  lab.agreeOn(1_000, 5, true);
+});
 
 /** In a majority where one server has a shorter log, the other is elected. */
-const persist3: Scenario = {
-  row: 'R16',
-  name: 'Persist3',
-  servers: 3,
-  run(lab) {
-    lab.agreeOn(101, 3, true);
-    const leader = lab.checkOneLeader();
-    const [other, disconnected] = [lab.after(leader), lab.after(leader, 2)];
-    lab.disconnect(disconnected);
-    lab.agreeOn(102, 2, true);
-    lab.crash(leader, other);
-    lab.connect(disconnected);
-    lab.restart(leader);
-    lab.agreeOn(103, 2, true);
-    lab.restart(other);
-    lab.agreeOn(104, 3, true);
-  },
-};
+const persist3 = scenario('R16', 'Persist3', { servers: 3 }, (lab) => {
+  lab.agreeOn(101, 3, true);
+  const leader = lab.checkOneLeader();
+  const [other, disconnected] = [lab.after(leader), lab.after(leader, 2)];
+  lab.disconnect(disconnected);
+  lab.agreeOn(102, 2, true);
+  lab.crash(leader, other);
+  lab.connect(disconnected);
+  lab.restart(leader);
+  lab.agreeOn(103, 2, true);
+  lab.restart(other);
+  lab.agreeOn(104, 3, true);
+});
 
 const iterations = 1_000;
 
 /** Leaders crash repeatedly. Committed entries survive, and all servers agree in the end. */
-const figure8: Scenario = {
-  row: 'R17',
-  name: 'Figure8',
-  servers: 5,
-  run(lab) {
-    lab.agreeOn(lab.draw(10_000), 1, true);
-    for (let i = 0; i < iterations; i++) {
-      const leader = submitEverywhere(lab);
-      lab.sleep(pauseMs(lab));
-      if (leader !== undefined) lab.crash(leader);
-      const returning = lab.draw(5);
-      if (lab.numbers.filter((server) => lab.isUp(server)).length < 3) lab.restart(returning);
-    }
-    lab.restart(...lab.numbers);
-    lab.agreeOn(lab.draw(10_000), 5, true);
-  },
-};
+const figure8 = scenario('R17', 'Figure8', { servers: 5 }, (lab) => {
+  lab.agreeOn(lab.draw(10_000), 1, true);
+  for (let i = 0; i < iterations; i++) {
+    const leader = submitEverywhere(lab);
+    lab.sleep(pauseMs(lab));
+    if (leader !== undefined) lab.crash(leader);
+    const returning = lab.draw(5);
+    if (lab.numbers.filter((server) => lab.isUp(server)).length < 3) lab.restart(returning);
+  }
+  lab.restart(...lab.numbers);
+  lab.agreeOn(lab.draw(10_000), 5, true);
+});
 
 /**
  * Leaders are disconnected half of the time, and later responses are reordered too. The network
  * stays unreliable for the final agreement.
  */
-const figure8Unreliable: Scenario = {
-  row: 'R19',
-  name: 'Figure8Unreliable',
-  servers: 5,
-  unreliable: true,
-  run(lab) {
-    lab.agreeOn(lab.draw(10_000), 1, true);
-    for (let i = 0; i < iterations; i++) {
-      if (i === 200) lab.setReordering(true);
-      const leader = submitEverywhere(lab);
-      lab.sleep(pauseMs(lab));
-      if (leader !== undefined && lab.isConnected(leader) && lab.draw(1_000) < 500)
-        lab.disconnect(leader);
-      const returning = lab.draw(5);
-      const connected = lab.numbers.filter((server) => lab.isConnected(server));
-      if (connected.length < 3) lab.connect(returning);
-    }
-    lab.connect(...lab.numbers);
-    lab.agreeOn(lab.draw(10_000), 5, true);
-  },
-};
+const figure8Unreliable = scenario('R19', 'Figure8Unreliable', fiveUnreliable, (lab) => {
+  lab.agreeOn(lab.draw(10_000), 1, true);
+  for (let i = 0; i < iterations; i++) {
+    if (i === 200) lab.setReordering(true);
+    const leader = submitEverywhere(lab);
+    lab.sleep(pauseMs(lab));
+    if (leader !== undefined && lab.isConnected(leader) && lab.draw(1_000) < 500)
+      lab.disconnect(leader);
+    const returning = lab.draw(5);
+    const connected = lab.numbers.filter((server) => lab.isConnected(server));
+    if (connected.length < 3) lab.connect(returning);
+  }
+  lab.connect(...lab.numbers);
+  lab.agreeOn(lab.draw(10_000), 5, true);
+});
 
 /** Submits a command to all servers. Returns the last one that accepted it, if any. */
 function submitEverywhere(lab: Lab): number | undefined {
@@ -545,42 +362,26 @@ function pauseMs(lab: Lab): number {
 }
 
 /** Rounds of five concurrent agreements, then one of all servers over a reliable network. */
-const unreliableAgree: Scenario = {
-  row: 'R18',
-  name: 'UnreliableAgree',
-  servers: 5,
-  unreliable: true,
-  run(lab) {
-    const background = [];
-    for (let round = 1; round < 50; round++) {
-      for (const j of [0, 1, 2, 3])
-        background.push(lab.spawn(lab.agreement(100 * round + j, 1, true)));
-      lab.agreeOn(round, 1, true);
-    }
-    lab.setUnreliable(false);
-    lab.join(background, 15_000);
-    lab.agreeOn(100, 5, true);
-  },
-};
+const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliable, (lab) => {
+  const background = [];
+  for (let round = 1; round < 50; round++) {
+    for (const j of [0, 1, 2, 3])
+      background.push(lab.spawn(lab.agreement(100 * round + j, 1, true)));
+    lab.agreeOn(round, 1, true);
+  }
+  lab.setUnreliable(false);
+  lab.join(background, 15_000);
+  lab.agreeOn(100, 5, true);
+});
 
 /** Every command that a client saw committed is in the final log. */
-const reliableChurn: Scenario = { row: 'R20', name: 'ReliableChurn', servers: 5, run: churn };
-
-/** Like `reliableChurn`, over an unreliable network. */
-const unreliableChurn: Scenario = {
-  row: 'R21',
-  name: 'UnreliableChurn',
-  servers: 5,
-  unreliable: true,
-  run: churn,
-};
+const reliableChurn = scenario('R20', 'ReliableChurn', { servers: 5 }, churn);
+const unreliableChurn = scenario('R21', 'UnreliableChurn', fiveUnreliable, churn);
 
 function churn(lab: Lab): void {
-  const seenCommitted: number[] = [];
+  const committed: number[] = [];
   const load = { isOver: false };
-  const clients = [0, 1, 2].map((client) =>
-    lab.spawn(submitLoop(lab, client, seenCommitted, load)),
-  );
+  const clients = [0, 1, 2].map((client) => lab.spawn(submitLoop(lab, client, committed, load)));
   for (let i = 0; i < 20; i++) {
     if (lab.draw(1_000) < 200) lab.disconnect(lab.draw(5));
     if (lab.draw(1_000) < 500) lab.restart(lab.draw(5));
@@ -596,11 +397,11 @@ function churn(lab: Lab): void {
   const last = lab.agreeOn(lab.draw(2 ** 31), 5, true);
   assertThat(lab.applied.serversAt(last) === 5, 'a server has not applied all commands');
   const final = new Set(lab.applied.commands.slice(0, last));
-  const lost = seenCommitted.filter((command) => !final.has(command));
-  assertThat(seenCommitted.length > 0, 'no client has seen anything committed');
+  const lost = committed.filter((command) => !final.has(command));
+  assertThat(committed.length > 0, 'no client has seen anything committed');
   assertThat(
     lost.length === 0,
-    `${lost.length} of ${seenCommitted.length} committed commands are lost`,
+    `${lost.length} of ${committed.length} committed commands are lost`,
   );
 }
 
@@ -608,7 +409,7 @@ function churn(lab: Lab): void {
 function* submitLoop(
   lab: Lab,
   client: number,
-  seenCommitted: number[],
+  committed: number[],
   load: { readonly isOver: boolean },
 ): Task {
   while (!load.isOver) {
@@ -621,12 +422,84 @@ function* submitLoop(
     }
     for (const ms of [10, 20, 50, 100, 200]) {
       if (lab.applied.serversAt(index) > 0) {
-        if (lab.applied.commandAt(index) === command) seenCommitted.push(command);
+        if (lab.applied.commandAt(index) === command) committed.push(command);
         break;
       }
       yield ms;
     }
   }
+}
+
+type VictimFault = 'none' | 'cut' | 'crash';
+
+/** The log stays short. */
+const snapshotBasic = snapshotScenario('R22', 'SnapshotBasic', 'none');
+/** A server that was disconnected receives a snapshot. */
+const snapshotInstall = snapshotScenario('R23', 'SnapshotInstall', 'cut');
+const snapshotInstallUnreliable = snapshotScenario('R24', 'SnapshotInstallUnreliable', 'cut', true);
+/** A server that was down receives a snapshot. */
+const snapshotInstallCrash = snapshotScenario('R25', 'SnapshotInstallCrash', 'crash');
+const snapshotInstallUnCrash = snapshotScenario('R26', 'SnapshotInstallUnCrash', 'crash', true);
+
+/** Nothing is lost when all servers crash. */
+const snapshotAllCrash = scenario('R27', 'SnapshotAllCrash', snapshotSettings, (lab) => {
+  agreeOnRandomCommand(lab, 3);
+  for (let i = 0; i < 5; i++) {
+    agreeRepeatedly(lab, randomCommandCount(lab), 3);
+    const before = agreeOnRandomCommand(lab, 3);
+    lab.crash(...lab.numbers);
+    lab.restart(...lab.numbers);
+    const after = agreeOnRandomCommand(lab, 3);
+    assertThat(after >= before + 1, `index ${after} was assigned after ${before}`);
+  }
+});
+
+/** A snapshot survives when later entries are persisted after a restart. */
+const snapshotInit = scenario('R28', 'SnapshotInit', snapshotSettings, (lab) => {
+  for (let i = 0; i < 1 + snapshotEvery + 1; i++) agreeOnRandomCommand(lab, 3);
+  for (let restarts = 0; restarts < 2; restarts++) {
+    lab.crash(...lab.numbers);
+    lab.restart(...lab.numbers);
+    agreeOnRandomCommand(lab, 3);
+  }
+});
+
+function snapshotScenario(row: string, name: string, fault: VictimFault, unreliable = false) {
+  return scenario(row, name, { ...snapshotSettings, unreliable }, (lab) => {
+    agreeOnRandomCommand(lab, 3);
+    let leader = lab.checkOneLeader();
+    for (let i = 0; i < 30; i++) {
+      runIteration(lab, leader, i, fault);
+      if (fault !== 'none') leader = lab.checkOneLeader();
+    }
+    assertThat(lab.applied.snapshots > 0, 'no snapshot was taken');
+  });
+}
+
+/** In every third iteration the leader is the victim, and a follower gets the commands. */
+function runIteration(lab: Lab, leader: number, i: number, fault: VictimFault): void {
+  const isLeaderVictim = i % 3 === 1;
+  const other = lab.after(leader);
+  const victim = isLeaderVictim ? leader : other;
+  const sender = isLeaderVictim ? other : leader;
+  if (fault === 'cut') lab.disconnect(victim);
+  if (fault === 'crash') lab.crash(victim);
+  if (fault !== 'none') agreeOnRandomCommand(lab, 2);
+  const count = randomCommandCount(lab);
+  for (let j = 0; j < count; j++) lab.start(sender, lab.draw(2 ** 31));
+  agreeOnRandomCommand(lab, fault === 'none' ? 3 : 2);
+  lab.checkRaftState(raftStateBytesMax - 1);
+  if (fault === 'none') return;
+  lab.restart(victim);
+  agreeOnRandomCommand(lab, 3);
+}
+
+function agreeOnRandomCommand(lab: Lab, servers: number): number {
+  return lab.agreeOn(lab.draw(2 ** 31), servers, true);
+}
+
+function randomCommandCount(lab: Lab): number {
+  return snapshotEvery / 2 + lab.draw(snapshotEvery);
 }
 
 export const raftScenarios: readonly Scenario[] = [

@@ -94,15 +94,15 @@ export class ChangeFeed {
     return this.#changesAfter(address, after);
   }
 
-  /** Like `read`, but waits until there is a change. Calls `respond` at most once. */
+  /** Like `read`, but waits until there is a change. Calls `done` at most once. */
   waitForChange(
     address: string,
     after: number | undefined,
-    respond: (changes: InstanceChanges) => void,
+    done: (changes: InstanceChanges) => void,
   ): Unsubscribe {
     const current = this.read(address, after);
     if ('compacted' in current || current.changes.length > 0) {
-      respond(current);
+      done(current);
       return () => {};
     }
     // The instance is unchanged up to this version, even if the buffer drops older changes.
@@ -110,7 +110,7 @@ export class ChangeFeed {
     const cancel = this.#source.watchers.add(address, (version) => {
       if (version <= since) return;
       cancel();
-      respond(this.#responseForChange(address, version));
+      done(this.#responseForChange(address, version));
     });
     return cancel;
   }

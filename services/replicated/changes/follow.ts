@@ -97,13 +97,10 @@ function localWatchables(connection: ActorConnection, query: InstanceQuery): rea
   }
   // A connection without `propose` is a client, which would send the query over the network.
   if (propose === undefined) return [];
-  const watchables: Watchable[] = [];
-  const local = {
-    ...query,
-    [localInstances]: (watchable: Watchable) => watchables.push(watchable),
-  };
+  const found: Watchable[] = [];
+  const local = { ...query, [localInstances]: (watchable: Watchable) => found.push(watchable) };
   connection.query(local as never, { consistency: 'local' }).catch(() => {});
-  return watchables;
+  return found;
 }
 
 /** Deduplicates updates from one or more servers by version, and defers their delivery. */

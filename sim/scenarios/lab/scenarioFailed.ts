@@ -8,9 +8,6 @@ export class ScenarioFailed extends Error {
   }
 }
 
-export function assertThat(
-  condition: boolean,
-  message: string | (() => string),
-): asserts condition {
-  if (!condition) throw new ScenarioFailed(typeof message === 'string' ? message : message());
+export function assertThat(holds: boolean, message: string | (() => string)): asserts holds {
+  if (!holds) throw new ScenarioFailed(typeof message === 'string' ? message : message());
 }
