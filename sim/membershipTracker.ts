@@ -1,7 +1,4 @@
-/**
- * Tracks cluster membership from the servers' logs. The simulator needs the possible quorums to
- * decide which faults are survivable and when progress can be expected.
- */
+/** Tracks the possible quorums, to decide which faults are survivable and when progress is due. */
 import { activeConfigurations } from '../actors/membership/peers.js';
 import { type Configuration, noConfiguration } from '../machines/configuration.js';
 import type { ServerContext } from '../machines/context.js';

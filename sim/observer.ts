@@ -69,6 +69,7 @@ export class Observer {
     return this.#digest.toString();
   }
 
+  /** The coverage counters of all invariants. */
   get sometimes(): Record<string, number> {
     return Object.assign({}, ...this.#checkers.map(({ watch }) => watch.sometimes));
   }
@@ -96,13 +97,11 @@ export class Observer {
   }
 
   /** A server's state machine is about to execute the command of this entry. */
-  executed(
-    server: EventSource,
-    { index, term }: { readonly index: number; readonly term: number },
-  ) {
+  executed(server: EventSource, { index, term }: Record<'index' | 'term', number>) {
     this.ask(server, (watch) => watch.executed?.(server.id, index, term));
   }
 
+  /** Reports a client event. */
   client(event: ObservedClientEvent): void {
     const { client: number } = event;
     this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(event));
@@ -158,6 +157,7 @@ export class Observer {
     }
   }
 
+  /** Records a violation for a server that stopped by itself or failed to start. */
   failed(server: EventSource, error: Error): void {
     if (!(error instanceof InvariantBroken))
       return this.#recordViolation(recoveryLaw, server, error.message);
@@ -165,6 +165,7 @@ export class Observer {
     this.#recordViolation(assertedLaw, server, error.message);
   }
 
+  /** Records a violation for a server that sent a message which cannot be decoded. */
   unreadable(server: EventSource, reason: string): void {
     this.#recordViolation(readableMessagesLaw, server, reason);
   }
@@ -201,11 +202,8 @@ export class Observer {
     digest.add(commitIndex);
   }
 
-  #recordViolation(
-    { name, sentence }: Pick<Law, 'name' | 'sentence'>,
-    server: EventSource,
-    detail: string,
-  ) {
+  #recordViolation(law: Pick<Law, 'name' | 'sentence'>, server: EventSource, detail: string) {
+    const { name, sentence } = law;
     const { nowMs: at } = this.#clock;
     this.violations.push({ law: name, sentence, detail, at, server: server.id });
   }

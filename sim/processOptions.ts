@@ -17,8 +17,7 @@ import type { SectorDisk } from './disks/disk.js';
 import { type OnFaultEffect, reportMattered } from './faults/overlappingFaults.js';
 import type { HostEnvironment } from './hostEnvironment.js';
 import { serverRandom } from './random.js';
-import type { LocalTime } from './time/localTime.js';
-import { processClock } from './time/localTime.js';
+import { type LocalTime, processClock } from './time/localTime.js';
 import type { ProcessScheduler } from './time/processScheduler.js';
 
 /** Segments are small, so that a run of a few seconds rolls over several times. */
@@ -121,32 +120,22 @@ function withShortTimers(random: Random, shortTimerFaults: ReadonlySet<OnFaultEf
 }
 
 /** Wraps a state machine to call `beforeApply` for each command that it executes. */
-function withApplyHook(
-  stateMachine: BytesStateMachine,
-  beforeApply: (entry: AppliedEntry) => void,
-): BytesStateMachine {
-  return {
-    ...stateMachine,
-    apply: (bytes, entry) => {
-      beforeApply(entry);
-      return stateMachine.apply(bytes, entry);
-    },
+function withApplyHook(machine: BytesStateMachine, beforeApply: (entry: AppliedEntry) => void) {
+  const apply: BytesStateMachine['apply'] = (bytes, entry) => {
+    beforeApply(entry);
+    return machine.apply(bytes, entry);
   };
+  return { ...machine, apply };
 }
 
 /** Patches `store` to report the index and digest of each snapshot that it commits. */
-function withSnapshotDigests(
-  store: LogStore,
-  report: (index: number, digest: string) => void,
-): LogStore {
+function withSnapshotDigests(store: LogStore, report: (index: number, digest: string) => void) {
   const create: LogStore['createSnapshot'] = store.createSnapshot.bind(store);
   store.createSnapshot = (base, done) =>
     create(base, (error, writer) => {
       if (error !== undefined) return done(error, writer);
-      done(
-        undefined,
-        digestingWriter(writer, (digest) => report(base.index, digest)),
-      );
+      const onCommitted = (digest: string) => report(base.index, digest);
+      done(undefined, digestingWriter(writer, onCommitted));
     });
   return store;
 }

@@ -165,10 +165,7 @@ export class SessionTable {
     while (this.#resultBytes > this.#limits.answerBytesMax) this.#evictOldest();
   }
 
-  /**
-   * Returns a point-in-time view of the table, at the cost of one shallow copy per session. A
-   * session's results are copied when it is next modified.
-   */
+  /** Returns a point-in-time view: a shallow copy of each session, with copy-on-write results. */
   freeze(): readonly SessionSnapshot[] {
     this.#generation++;
     const sessions = [...this.#sessions.all.values()];

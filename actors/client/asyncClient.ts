@@ -133,12 +133,8 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
     const isAborted = cause === 'aborted';
     if (isAborted && type === 'notDone') throw signal?.reason;
     const reason = cause === 'stopped' ? this.#stopReason : outcome.reason;
-    throw new RaftError(
-      errorCodeByCause[cause],
-      type,
-      reason,
-      isAborted ? { cause: signal?.reason } : {},
-    );
+    const errorOptions = isAborted ? { cause: signal?.reason } : {};
+    throw new RaftError(errorCodeByCause[cause], type, reason, errorOptions);
   }
 
   #encode(kind: string, payload: unknown): Uint8Array {

@@ -1,7 +1,4 @@
-/**
- * A Map for short-lived entries. It periodically copies itself into a new Map, to break the chain
- * of retained hash tables that `sequenceMap.ts` describes.
- */
+/** A Map for short-lived entries. It periodically copies itself; `sequenceMap.ts` says why. */
 
 const insertsPerCopyMin = 1_024;
 

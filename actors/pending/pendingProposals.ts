@@ -13,10 +13,7 @@ interface PendingProposal {
   readonly term: number;
   readonly settle: SettleCallback;
   readonly deadlineMs: number;
-  /**
-   * A proposal from an earlier term at the same index. It was truncated locally, but another server
-   * may still commit it.
-   */
+  /** An earlier term's proposal at this index: truncated here, but it may commit elsewhere. */
   readonly earlier: PendingProposal | undefined;
 }
 

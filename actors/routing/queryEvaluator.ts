@@ -1,7 +1,4 @@
-/**
- * Evaluates confirmed queries against the local state, with backpressure: a result is computed only
- * when the client can accept it, so results do not pile up for a slow reader.
- */
+/** Evaluates confirmed queries with backpressure, so results do not pile up for a slow reader. */
 
 import { errorMessageOf } from '../applying/applier.js';
 import type { ReadCallback } from '../pending/readQueue.js';
@@ -99,14 +96,8 @@ export function backpressureOf(request: Forwarded): Backpressure {
 
 /** Returns the query with a size limit for its forwarded result. */
 export function withResultLimit({ kind, bytes }: ForwardRequest): ForwardRequest {
-  return {
-    kind,
-    sessionId: 0,
-    sequence: 0,
-    firstUnacknowledged: 0,
-    bytes,
-    answerBytesMax: forwardedResultBytesMax,
-  };
+  const answerBytesMax = forwardedResultBytesMax;
+  return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes, answerBytesMax };
 }
 
 export interface ApplyWaitOptions {

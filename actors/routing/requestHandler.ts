@@ -26,9 +26,6 @@ import {
   whenAppliedLocally,
 } from './queryEvaluator.js';
 
-/** The encoded results of the entries that carry one tag, by log index. */
-type ResultsByIndex = Map<number, Uint8Array>;
-
 /**
  * Captures the results of forwarded commands from the local state machine. For a large result the
  * leader returns only the entry's index, so large values do not cross the network or pile up as
@@ -39,7 +36,8 @@ type ResultsByIndex = Map<number, Uint8Array>;
  * the leader selects the result.
  */
 export class ForwardedResults {
-  readonly #awaited = new SequenceMap<ResultsByIndex>();
+  /** For each tag, the encoded results of the entries that carry it, by log index. */
+  readonly #awaited = new SequenceMap<Map<number, Uint8Array>>();
   readonly #actor: ServerActor;
   readonly #encodeValue: (value: unknown) => Uint8Array;
   /** The subscription to applied entries, held only while results are awaited. */

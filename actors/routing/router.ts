@@ -58,10 +58,7 @@ interface Route {
   cancelClose: Cancel | undefined;
 }
 
-/**
- * How long to keep the stream to a deposed leader open, in ms. It can still respond once the new
- * leader commits or overwrites its last entries.
- */
+/** How long the stream to a deposed leader stays open for its last responses, in ms. */
 const graceMs = 100;
 
 /** Delay before retrying a rejected request, in ms. */
@@ -101,10 +98,7 @@ export class Router {
     });
   }
 
-  /**
-   * Routes a request of any kind, and calls `done` once. A query's result is computed only when
-   * `whenRoom` allows it; that wait has no deadline.
-   */
+  /** Routes a request and calls `done` once. A query waits for `whenRoom` without a deadline. */
   request(
     payload: ForwardRequest,
     done: (response: ForwardAnswer) => void,

@@ -44,10 +44,7 @@ export function useNativeCrc32(implementation: NativeCrc32): void {
   nativeCrc32 = implementation;
 }
 
-/**
- * Returns the unsigned CRC-32 of `bytes[start..end)`. Pass the checksum of the preceding data as
- * `seed` to get the checksum of the concatenation.
- */
+/** Returns the unsigned CRC-32 of `bytes[start..end)`, continuing from the checksum `seed`. */
 export function crc32(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
   if (nativeCrc32 !== undefined && end - start >= nativeBytesMin)
     return nativeCrc32(bytes.subarray(start, end), seed);

@@ -1,7 +1,4 @@
-/**
- * Reassembles a fragmented message. Memory use is bounded by a multiple of the bytes received, so a
- * peer cannot force a large allocation merely by announcing a length.
- */
+/** Reassembles a fragmented message. Memory grows with bytes received, not with bytes announced. */
 
 import { ByteAccumulator } from './byteAccumulator.js';
 import { loadU32 } from './bytes.js';

@@ -1,7 +1,4 @@
-/**
- * The send queue of a connection. Long messages are fragmented lazily, one fragment per `shift`, so
- * that the connection can send urgent frames in between.
- */
+/** A connection's send queue. Each `shift` takes one fragment, so urgent frames can overtake. */
 import { ByteWriter, storeU32 } from './bytes.js';
 import {
   beginFrame,

@@ -87,7 +87,7 @@ export function progressLine(campaign: Campaign, runs: number | undefined, wallM
 
 export function campaignLines(campaign: Campaign, wallMs: number): string[] {
   const { faults, missed, broken } = campaign;
-  const ineffective = neverMattered(faults);
+  const ineffective = Object.keys(faults).filter((kind) => faults[kind]!.mattered === 0);
   return [
     `${progressLine(campaign, undefined, wallMs)}; seed ${campaign.seed}, ` +
       `digest ${campaign.digest}`,
@@ -117,10 +117,6 @@ export function failureLines({ violation, run }: Failure, folder: string | Error
     `The schedule, trace, history and a diagram are in ${folder}. To replay it:`,
     `  npx raftchart replay ${folder}/schedule.json`,
   ];
-}
-
-export function neverMattered(faults: Readonly<Record<string, FaultCount>>): string[] {
-  return Object.keys(faults).filter((kind) => faults[kind]!.mattered === 0);
 }
 
 function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {

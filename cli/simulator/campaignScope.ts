@@ -29,14 +29,9 @@ export interface CampaignScope {
 
 export const unsharded: CampaignShard = { index: 0, of: 1 };
 
-interface ScopeOptions extends Omit<CampaignScope, 'shard' | 'schedule'> {
-  readonly shard?: CampaignShard;
-}
+type ScopeOptions = Omit<CampaignScope, 'shard' | 'schedule'> & { readonly shard?: CampaignShard };
 
-export function scopeOf(
-  options: ScopeOptions,
-  schedule: Schedule<number> | undefined,
-): CampaignScope {
+export function scopeOf(options: ScopeOptions, schedule?: Schedule<number>): CampaignScope {
   const { runs, shard = unsharded, servers, faults } = options;
   if (schedule === undefined) {
     return { runs, shard, ...(servers && { servers }), ...(faults && { faults }) };

@@ -89,10 +89,7 @@ const exitCodes: Readonly<Record<Verdict['verdict'], number>> = {
   undecided: verdictCodes.undecided,
 };
 
-/**
- * Checks the history in `file` (`-` for standard input), prints the verdict and sets the exit code.
- * Rejects with a `Refusal` if the file is invalid.
- */
+/** Checks `file` (`-` for stdin) and sets the exit code. Rejects with a `Refusal` if invalid. */
 export async function check(file: string, options: CheckOptions): Promise<void> {
   const { model, states = defaultLimits.states } = options;
   const text = inputText(file, historyBytesMax);

@@ -1,7 +1,4 @@
-/**
- * `raftchart explore`: visits every state that a small cluster can reach within bounds, and prints
- * a shortest counterexample if one violates an invariant.
- */
+/** `raftchart explore`: searches a small cluster's reachable states for a shortest violation. */
 import process from 'node:process';
 import { type Exploration, PrefixError, explore as search } from '../../sim/explore/explore.js';
 import type { Bounds } from '../../sim/explore/stateSpace.js';
@@ -29,10 +26,6 @@ export function explorationLines(exploration: Exploration): string[] {
 export function explorationDocument(exploration: Exploration): object {
   const { milliseconds, ...rest } = exploration;
   return { ok: exploration.violation === undefined, ...rest, wallMs: Math.round(milliseconds) };
-}
-
-function depthLine({ depth, states }: { depth: number; states: number }): string {
-  return `depth ${depth}, ${formatCount(states)} states`;
 }
 
 function verdictLines({ end, states, violation }: Exploration): string[] {
@@ -102,7 +95,8 @@ function runExploration(options: ExploreOptions): Exploration {
       disk: slowDisk === true ? 'slow' : 'instant',
       bounds: { ...bounds, milliseconds: seconds * 1_000 },
       nowMs: () => performance.now(),
-      onDepth: (progress) => statusLine?.draw([depthLine(progress)]),
+      onDepth: ({ depth, states }) =>
+        statusLine?.draw([`depth ${depth}, ${formatCount(states)} states`]),
     });
   } catch (error) {
     if (!(error instanceof PrefixError)) throw error;

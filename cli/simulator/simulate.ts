@@ -158,13 +158,7 @@ function writeErrorText({ message }: Error): string {
 }
 
 function printFailure(failure: Failure, { trace, servers }: Film, folder: string | Error): void {
-  const lines = [
-    '',
-    ...failureLines(failure, folder),
-    '',
-    scheduleText(failure.case).trimEnd(),
-    '',
-    ...spaceTime(servers, trace),
-  ];
-  for (const line of lines) console.log(line);
+  const schedule = scheduleText(failure.case).trimEnd();
+  const lines = ['', ...failureLines(failure, folder), '', schedule, ''];
+  for (const line of [...lines, ...spaceTime(servers, trace)]) console.log(line);
 }

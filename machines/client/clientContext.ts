@@ -70,11 +70,13 @@ export interface ClientRequest {
   readonly state: 'waiting' | 'sent' | 'resting';
   /** Sequence number in the session, assigned on the first send; 0 for none. */
   readonly sequence: number;
+  /** Number of times the request has been sent. */
   readonly attempts: number;
   /** When the next retry is due, in ms. Also set while an attempt is in flight. */
   readonly dueMs: number;
   /** Whether an earlier attempt may have taken effect. */
   readonly isUncertain: boolean;
+  /** The reason given for the last failed attempt. */
   readonly reason: string;
 }
 
@@ -82,9 +84,11 @@ export interface ClientContext {
   readonly settings: ClientSettings;
   /** The id of the open session, or 0 for none. */
   readonly sessionId: number;
+  /** The sequence number of the next command. */
   readonly nextSequence: number;
   /** When the session last sent a command or received a result, in ms. */
   readonly usedMs: number;
+  /** Commands queued to be sent, in submission order. */
   readonly waiting: readonly ClientRequest[];
   /** Requests that have been sent. Commands appear in sequence order. */
   readonly inFlight: readonly ClientRequest[];

@@ -1,7 +1,4 @@
-/**
- * The client of a lock or semaphore: acquires a permit, waiting in line if needed, and renews its
- * lease until the permit is released or lost.
- */
+/** The client of a lock or semaphore: waits for a permit, then keeps renewing its lease. */
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import { Lease, type LeaseOptions, type LeaseTimes, validateLeaseTimes } from './lease.js';

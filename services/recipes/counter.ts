@@ -1,7 +1,4 @@
-/**
- * A replicated counter. Each addition is applied exactly once and returns the new total, so callers
- * that each add 1 get unique numbers.
- */
+/** A replicated counter. Additions apply exactly once, so adding 1 returns a unique number. */
 import { assign, setup } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 

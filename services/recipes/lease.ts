@@ -27,10 +27,8 @@ export interface LeaseTimes {
 const leaseMsDefault = 10_000;
 
 /** Adds `validForMs`, how long one renewal can be relied on. Throws a RangeError if invalid. */
-export function validateLeaseTimes({
-  leaseMs = leaseMsDefault,
-  marginMs = leaseMs / 5,
-}: LeaseTimes) {
+export function validateLeaseTimes(times: LeaseTimes) {
+  const { leaseMs = leaseMsDefault, marginMs = leaseMs / 5 } = times;
   if (!(Number.isSafeInteger(leaseMs) && leaseMs >= 10)) {
     throw new RangeError(`leaseMs: ${leaseMs} is not an integer of at least 10`);
   }

@@ -1,7 +1,4 @@
-/**
- * The client of the cron recipe: waits for ticks, claims them, and runs the job for those it wins.
- * For failover, every server calls it with the same schedule.
- */
+/** The cron client: claims ticks and runs the job for those it wins. Every server runs one. */
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';

@@ -7,6 +7,7 @@
  * XState's exported `transition()` builds a whole actor on every call. This class keeps one actor
  * scope, calls the machine's own `transition`, and returns the effects as data.
  */
+
 import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import {
   activeNodes,
@@ -16,13 +17,14 @@ import {
   inertScope,
   reconfigured,
 } from '../../machines/xstateInternals.js';
+import type { ActivityWork } from './activities/activity.js';
 import { type Packed, pack, unpack } from './packing/pack.js';
 import { type PackedState, packSnapshot, resolveSnapshot } from './packing/packedState.js';
 import { limits } from './sandbox/limits.js';
 import { areTrapsEnabled, NotDeterministic, withTraps } from './sandbox/platformTraps.js';
 import type { Activity } from './state/instance.js';
 import { type StepContext, withStepContext } from './validation/stepContext.js';
-import { invocationsOf, type Work } from './validation/validateMachine.js';
+import { invocationsOf } from './validation/validateMachine.js';
 
 export interface HostedMachineOptions {
   readonly name: string;
@@ -43,7 +45,7 @@ export class HostedMachine {
   #emitted: EventObject[] = [];
   #timers: TimerCommand[] = [];
   #started: StartedActivity[] = [];
-  readonly #activityFunctions: ReadonlyMap<string, Work>;
+  readonly #activityFunctions: ReadonlyMap<string, ActivityWork>;
   readonly #invocationIds: ReadonlySet<string>;
 
   constructor({ name, machine, input, traps }: HostedMachineOptions) {
@@ -65,11 +67,8 @@ export class HostedMachine {
         if (snapshot.status === 'error') throw snapshot.error;
         return snapshot as AnyMachineSnapshot;
       });
-    return (
-      this.#areTrapsEnabled(stepContext)
-        ? this.#determinismCheck.run('', begin, () => begin)
-        : begin()
-    )!;
+    if (!this.#areTrapsEnabled(stepContext)) return begin()!;
+    return this.#determinismCheck.run('', begin, () => begin)!;
   }
 
   /**
@@ -106,7 +105,7 @@ export class HostedMachine {
   }
 
   /** Returns the function of an activity, or undefined if this version of the machine lacks it. */
-  activityFunction(source: string): Work | undefined {
+  activityFunction(source: string): ActivityWork | undefined {
     return this.#activityFunctions.get(source);
   }
 

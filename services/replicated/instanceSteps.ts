@@ -47,7 +47,7 @@ import {
 } from './upgrade.js';
 import { type StepContext, seedOf } from './validation/stepContext.js';
 
-/** The base class of `InstanceSteps`. */
+/** The read side of the instances: their states in the log's version of the machines. */
 export class InstanceViews {
   readonly watchers = new Watchers();
   readonly #releases: Releases;
@@ -70,10 +70,7 @@ export class InstanceViews {
     this.watchers.notifyAll(store.version, (address) => this.updateOf(address));
   }
 
-  /**
-   * Returns the log's version of the machines, or `fallbackVersion` if the log has none yet. Throws
-   * if this server lacks that version.
-   */
+  /** Returns the log's version of the machines, else the fallback. Throws if it is missing. */
   release(fallbackVersion = this.#releases.newest.version): MachineRelease {
     return this.#releases.get(this.#store.release || fallbackVersion);
   }
@@ -104,12 +101,8 @@ export class InstanceViews {
       throw new Error(`${reason}: deploy version ${upgrade} to all servers first`);
     }
     const { instances, next } = table.pagesFrom(page, limits.upgradeCheckBatchSize);
-    const incompatible = countIncompatible(
-      instances,
-      this.#releases.get(upgrade),
-      this.stepContext(this.logTimeMs, 0),
-    );
-    return { unfit: incompatible, version, ...(next === undefined ? {} : { next }) };
+    const unfit = this.#countUnfit(instances, upgrade);
+    return { unfit, version, ...(next === undefined ? {} : { next }) };
   }
 
   /** Throws if an instance changed after version `since` is incompatible with the upgrade. */
@@ -120,13 +113,13 @@ export class InstanceViews {
     const changed = function* () {
       for (const instance of table.instances()) if (instance.version > since) yield instance;
     };
-    const incompatible = countIncompatible(
-      changed(),
-      this.#releases.get(upgrade),
-      this.stepContext(this.logTimeMs, 0),
-    );
-    const problem = upgradeProblem(upgrade, incompatible);
+    const problem = upgradeProblem(upgrade, this.#countUnfit(changed(), upgrade));
     if (problem !== undefined) throw new Error(problem);
+  }
+
+  #countUnfit(instances: Iterable<Instance>, upgrade: number) {
+    const release = this.#releases.get(upgrade);
+    return countIncompatible(instances, release, this.stepContext(this.logTimeMs, 0));
   }
 
   protected stepContext(logTimeMs: number, seed: number): StepContext {
@@ -202,11 +195,8 @@ export class InstanceSteps extends InstanceViews {
     const { instance, activity } = pending;
     const activities = instance.activities.filter((other) => other !== activity);
     const event = outcomeEvent(activity.id, outcome);
-    this.#applyInternalEvent({ ...instance, activities }, event, {
-      at: logTimeMs,
-      number,
-      activity,
-    });
+    const source = { at: logTimeMs, number, activity };
+    this.#applyInternalEvent({ ...instance, activities }, event, source);
   }
 
   /**
@@ -215,18 +205,15 @@ export class InstanceSteps extends InstanceViews {
    */
   retry(instance: Instance, index: number, logTimeMs: number): InstanceView {
     const { address } = instance;
-    const {
-      instance: restored,
-      event,
-      lastNumber,
-    } = restoreFailed(instance, this.store.lastNumber);
+    const { store } = this;
+    const { instance: restored, event, lastNumber } = restoreFailed(instance, store.lastNumber);
     if (event !== undefined) {
       const stepContext = this.stepContext(logTimeMs, seedOf(index, address));
       const unpacked = unpack(event, 'event') as EventObject;
       const draft = this.#draftEvent(this.release(), restored, unpacked, stepContext, lastNumber);
       if (draft !== undefined) return this.#storeDraft(address, draft);
     }
-    const after = this.store.change({ ...restored, lastNumber });
+    const after = store.change({ ...restored, lastNumber });
     const { version, text } = after;
     this.watchers.notify({ address, version, text, emitted: [] });
     return this.viewOf(after);
@@ -284,10 +271,8 @@ export class InstanceSteps extends InstanceViews {
     if (timer.event === undefined) return this.#expire(instance);
     const event = unpack(timer.event, 'event') as EventObject;
     const timers = removeTimer(instance.timers, timer);
-    this.#applyInternalEvent({ ...instance, timers }, event, {
-      at: logTimeMs,
-      number: timer.number,
-    });
+    const { number } = timer;
+    this.#applyInternalEvent({ ...instance, timers }, event, { at: logTimeMs, number });
   }
 
   // ---- steps
@@ -317,15 +302,9 @@ export class InstanceSteps extends InstanceViews {
     return this.#storeDraft(addressOf(machine.name, key), draft);
   }
 
-  /**
-   * Applies an event from a timer or an activity, which must already be removed from `instance`.
-   * There is no caller to throw to, so errors go to the watchers.
-   */
-  #applyInternalEvent(
-    instance: Instance,
-    event: EventObject,
-    { at: logTimeMs, number, activity }: EventSource,
-  ): void {
+  /** Applies the event of an already removed timer or activity. Errors go to the watchers. */
+  #applyInternalEvent(instance: Instance, event: EventObject, source: EventSource): void {
+    const { at: logTimeMs, number, activity } = source;
     const { address } = instance;
     const { lastNumber } = this.store;
     // Outside the `try`: a server that lacks this version must stop, not reject the event.
@@ -422,9 +401,8 @@ function applyStep(draft: Draft, result: StepResult, options: DraftOptions): Dra
   }
   const { timers, lastNumber } = applyTimerCommands(draft, result.timers, options);
   if (timers.length > limits.timersPerInstanceMax) {
-    throw new Error(
-      `an instance has ${timers.length} timers; the limit is ${limits.timersPerInstanceMax}`,
-    );
+    const { timersPerInstanceMax: max } = limits;
+    throw new Error(`an instance has ${timers.length} timers; the limit is ${max}`);
   }
   return { state, emitted, timers, ...nextActivities(draft.activities, result, lastNumber) };
 }
@@ -467,15 +445,13 @@ function applyTimerCommands(
 
 /** Cancels the most recently armed timer with this id. */
 function cancelTimer(timers: readonly Timer[], id: string | undefined): readonly Timer[] {
-  const previousNumber = timers.findLast((timer) => id !== undefined && timer.id === id);
-  return previousNumber === undefined ? timers : removeTimer(timers, previousNumber);
+  const latest = timers.findLast((timer) => id !== undefined && timer.id === id);
+  return latest === undefined ? timers : removeTimer(timers, latest);
 }
 
 /** Removes a timer and, as in XState, frees its id: other timers with it become uncancellable. */
 function removeTimer(timers: readonly Timer[], removed: Timer): readonly Timer[] {
-  return timers
-    .filter((timer) => timer !== removed)
-    .map((timer) =>
-      timer.id === undefined || timer.id !== removed.id ? timer : { ...timer, id: undefined },
-    );
+  const sharesId = ({ id }: Timer) => id !== undefined && id === removed.id;
+  const others = timers.filter((timer) => timer !== removed);
+  return others.map((timer) => (sharesId(timer) ? { ...timer, id: undefined } : timer));
 }

@@ -239,11 +239,8 @@ export class Instances implements InstancesStateMachine, Watchable {
     }
   }
 
-  #applyOperatorCommand(
-    { duty: action, ...query }: OperatorCommand,
-    index: number,
-    logTimeMs: number,
-  ) {
+  #applyOperatorCommand(command: OperatorCommand, index: number, logTimeMs: number) {
+    const { duty: action, ...query } = command;
     const { store } = this.#steps;
     if (store.rules === 1) {
       throw new Error(`${action}: a server of the cluster runs an earlier release of raftchart`);
@@ -276,10 +273,8 @@ export class Instances implements InstancesStateMachine, Watchable {
     const { store } = this.#steps;
     if (rules > newestRules) {
       const reason = `the log uses rules ${rules}, and this release supports up to ${newestRules}`;
-      throw new CannotApply(
-        'RAFT_VERSION',
-        `${reason}: start it with a newer release of raftchart`,
-      );
+      const remedy = 'start it with a newer release of raftchart';
+      throw new CannotApply('RAFT_VERSION', `${reason}: ${remedy}`);
     }
     if (rules > 1) {
       store.rules = Math.max(rules, store.rules);

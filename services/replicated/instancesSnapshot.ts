@@ -51,12 +51,8 @@ function* chunks(view: FrozenInstanceStore): Generator<Uint8Array> {
   yield encoder.encode(chunk);
 }
 
-function* lines({
-  table,
-  version,
-  lastNumber,
-  ...releaseAndRules
-}: FrozenInstanceStore): Generator<string> {
+function* lines(store: FrozenInstanceStore): Generator<string> {
+  const { table, version, lastNumber, ...releaseAndRules } = store;
   const { size } = table;
   const release = encodeRelease(releaseAndRules);
   yield `${JSON.stringify({ format, formatVersion, version, lastNumber, release, size })}\n`;

@@ -118,14 +118,8 @@ export function migrateState(
   return withStepContext(stepContext, isTrapped ? () => withTraps(run) : run);
 }
 
-function packMigrated({
-  status,
-  value,
-  context,
-  output,
-  error,
-  history,
-}: OldInstance): PackedState {
+function packMigrated(migrated: OldInstance): PackedState {
+  const { status, value, context, output, error, history } = migrated;
   return {
     status,
     value: pack(value, 'the value of a migrated state'),

@@ -192,18 +192,14 @@ function earlierReleases(
 ): readonly MachineRelease[] {
   if (before === undefined) return [];
   const releases = releasesOf.get(before)!;
-  if (releases.newest.version >= newest.version) {
-    throw new RangeError(
-      `version: ${newest.version} must be higher than ${releases.newest.version}`,
-    );
+  const { version, machines } = releases.newest;
+  if (version >= newest.version) {
+    throw new RangeError(`version: ${newest.version} must be higher than ${version}`);
   }
-  const missingMachines = [...releases.newest.machines.keys()].filter(
-    (name) => !newest.machines.has(name),
-  );
-  if (missingMachines.length > 0) {
-    throw new RangeError(
-      `${missingMachines.join()}: it may have instances, but version ${newest.version} lacks it`,
-    );
+  const missing = [...machines.keys()].filter((name) => !newest.machines.has(name));
+  if (missing.length > 0) {
+    const reason = `it may have instances, but version ${newest.version} lacks it`;
+    throw new RangeError(`${missing.join()}: ${reason}`);
   }
   return releases.all();
 }
@@ -216,41 +212,25 @@ function assertIntegerInRange(name: string, value: number, min: number, max: num
 /** The key of a test-only option that replaces how activities are run. */
 export const activityExecutorOption = Symbol('how activities are done');
 
-function testOptions(options: object): { readonly doWork: ActivityExecutor | undefined } {
-  return {
-    doWork: (options as { readonly [activityExecutorOption]?: ActivityExecutor })[
-      activityExecutorOption
-    ],
-  };
+function testOptions(options: object) {
+  return { doWork: Reflect.get(options, activityExecutorOption) as ActivityExecutor | undefined };
 }
 
 /**
  * Creates a throwaway instance, to find errors that would reject every first event. `withInput`
  * is passed if the user gave no `input` option, to detect the input fields that the machine reads.
  */
-function dryRun(
-  hosted: HostedMachine,
-  rootId: string,
-  withInput?: HostWithInput,
-): readonly Finding[] {
+function dryRun(hosted: HostedMachine, rootId: string, withInput?: HostWithInput): Finding[] {
   try {
     hosted.begin('a key', { at: now(), seed: 0 });
   } catch (error) {
     const finding = diagnose(error, hosted.name, withInput);
-    return finding === undefined
-      ? []
-      : [{ machine: hosted.name, state: `${rootId}, at startup`, ...finding }];
+    if (finding) return [{ machine: hosted.name, state: `${rootId}, at startup`, ...finding }];
   }
   return [];
 }
 
-type Diagnosis = Pick<Finding, 'reason' | 'remedy'>;
-
-function diagnose(
-  error: unknown,
-  name: string,
-  hostWithInput: HostWithInput | undefined,
-): Diagnosis | undefined {
+function diagnose(error: unknown, name: string, hostWithInput: HostWithInput | undefined) {
   if (error instanceof NotPackable || error instanceof NotDeterministic) {
     const [reason = '', remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint'] =
       error.message.split('; ');

@@ -1,7 +1,4 @@
-/**
- * Upgrades the log to a new version of the machines, after checking that the new version can
- * resolve the state of every instance.
- */
+/** Upgrades the log to a new version of the machines, if that can resolve every instance. */
 
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
@@ -38,11 +35,8 @@ export async function upgrade(
   const counts: Record<string, number> = {};
   let since: number | undefined;
   for (let page: number | undefined = 0; page !== undefined; ) {
-    const response: UpgradeCheckResult = await checkPages(
-      connection,
-      { upgrade: release, page },
-      callOptions,
-    );
+    const query: UpgradeQuery = { upgrade: release, page };
+    const response: UpgradeCheckResult = await checkPages(connection, query, callOptions);
     since ??= response.version;
     for (const [label, count] of Object.entries(response.unfit)) {
       counts[label] = (counts[label] ?? 0) + count;

@@ -1,7 +1,4 @@
-/**
- * A group's replicated sharding metadata: its shard table, the plan, and the addresses of its Redis
- * front ends. Control commands from the log change it deterministically.
- */
+/** A group's replicated sharding metadata: its shard table, plan and Redis front-end addresses. */
 import { HostedMachine } from '../replicated/hostedMachine.js';
 import { pack } from '../replicated/packing/pack.js';
 import type { PackedState } from '../replicated/packing/packedState.js';
@@ -48,11 +45,8 @@ export class ShardPlanner {
     const nextPlanner = successor ?? planner;
     if (nextPlanner !== group)
       return rejected(`group ${nextPlanner} has the plan: ask there`, nextPlanner);
-    return this.#step(
-      successor === undefined ? before! : withNewPlanner(currentPlan, group),
-      event,
-      at,
-    );
+    const base = successor === undefined ? before! : withNewPlanner(currentPlan, group);
+    return this.#step(base, event, at);
   }
 
   #step(before: ShardConfiguration, event: ShardsEvent, at: number): ShardVerdict {
@@ -76,9 +70,7 @@ export class ShardPlanner {
     }
   }
 
-  /**
-   * The implicit first configuration: the first group owns all shards. A join may add addresses.
-   */
+  /** The implicit first configuration: the first group owns all shards. A join adds addresses. */
   #initialConfiguration(event: ShardsEvent): ShardConfiguration | undefined {
     const { group, isFirst, shardCount } = this.#options;
     if (!isFirst) return undefined;

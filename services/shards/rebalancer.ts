@@ -69,14 +69,8 @@ export class Rebalancer<C> {
         streamIndex < moveWindow.concurrency
           ? this.#shardsToMove().find(({ group }) => group === destination)
           : undefined;
-      const options = {
-        ...this.#options,
-        destination,
-        moveWindow,
-        nextShards,
-        proposed: this.#proposed,
-        onEnded,
-      };
+      const proposed = this.#proposed;
+      const options = { ...this.#options, destination, moveWindow, nextShards, proposed, onEnded };
       this.#streams.set(streamKey, new MoveStream(options));
     }
   }
@@ -191,15 +185,8 @@ class MoveStream<C> {
   }
 
   #begin(): void {
-    const {
-      nextShards,
-      destination: to,
-      office,
-      codec,
-      proposed,
-      status,
-      moveWindow,
-    } = this.#options;
+    const { nextShards, destination: to, moveWindow } = this.#options;
+    const { office, codec, proposed, status } = this.#options;
     const misplaced = nextShards();
     if (misplaced === undefined) return this.#send('nothingDue');
     const shards = moveWindow.nextRange(misplaced);

@@ -102,10 +102,7 @@ export class ShardArrivals {
     this.#sources.delete(group);
   }
 
-  /**
-   * Returns the state for the command's source, after advancing its low watermark. Returns
-   * undefined if the move has ended or belongs to an earlier incarnation.
-   */
+  /** Advances the source's low watermark. Undefined if the move or its incarnation has ended. */
   #sourceOf({ from, life = 0, move, floor }: ShardOrderOf<'stage' | 'decide'>): Source | undefined {
     const existing = this.#sources.get(from);
     if (existing !== undefined && life < existing.life) return undefined;

@@ -19,8 +19,8 @@
  *
  * Parts:
  * - `groupShards.ts`, `shardTable.ts`, `shardArrivals.ts`: a group's replicated metadata.
- * - `shardPlanner.ts`, `shards.ts`, `nextConfiguration.ts`: the plan and its transitions.
- * - `shardLeader.ts`: starts `shardMover.ts`, `rebalancer.ts` and `planBroadcaster.ts` on a leader.
+ * - `shards.ts`, `nextConfiguration.ts`: the plan and its transitions.
+ * - `shardMover.ts`, `rebalancer.ts`, `planBroadcaster.ts`: the duties of a group's leader.
  * - `shardedSnapshot.ts`, `shardCodec.ts`: the stored formats.
  * - `shardedClient.ts`, `moveShards.ts`, `planShards.ts`: the client side.
  * - `../transactions/`: atomic commands over shards of several groups.

@@ -1,7 +1,4 @@
-/**
- * A client for a sharded state machine. It routes each command to the group that owns its shards,
- * follows redirects, and coordinates cross-group transactions.
- */
+/** A sharded machine's client: routes commands, follows redirects and coordinates transactions. */
 
 import { RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';

@@ -1,7 +1,4 @@
-/**
- * The lock table of one group: the shards that transactions have locked. It also validates and runs
- * a transaction's commands.
- */
+/** One group's transaction locks. The table also validates and runs a transaction's commands. */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { ChurnMap } from '../../actors/pending/churnMap.js';
 import type { ShardObjection } from '../shardable/shardable.js';

@@ -231,10 +231,7 @@ export class Participant<C, R> {
     return { verdict: 'closed', isDone, answers: allResults };
   }
 
-  /**
-   * Returns the state kept for a first participant, after advancing its low watermark. Returns
-   * undefined if the command comes from an earlier incarnation of that group.
-   */
+  /** Advances a first participant's low watermark. Undefined for an earlier incarnation. */
   #originOf({ from, life = 0, floor }: CommandOf<C, R, 'hold' | 'decide' | 'end'>) {
     const existing = this.#origins.get(from);
     if (existing !== undefined && life < existing.life) return undefined;

@@ -1,7 +1,4 @@
-/**
- * Batches the validation phase of read-only transactions: all validations requested within one
- * event-loop tick become one query per group.
- */
+/** Batches the validations of read-only transactions: one query per group and event-loop tick. */
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardReading } from './shardChanges.js';
 

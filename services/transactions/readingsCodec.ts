@@ -1,7 +1,4 @@
-/**
- * Encodes the validation query of read-only transactions as a state machine query. One query
- * carries many readings, and its result has one boolean for each.
- */
+/** Encodes read validation as a state machine query: many readings, one boolean for each. */
 import type { ShardReading } from './shardChanges.js';
 
 export interface ReadingsCodec<Q, A> {

@@ -1,7 +1,4 @@
-/**
- * The recovery coordinator. It runs on the leader of the first participant, and finishes the
- * transactions whose original coordinator is dead, slow or partitioned away.
- */
+/** Finishes, on the first participant's leader, transactions whose coordinator is dead or slow. */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import { SequenceMap } from '../../actors/pending/sequenceMap.js';
 import type { Cancel } from '../../actors/time/clock.js';
@@ -105,10 +102,8 @@ export class RecoveryCoordinator<C, R> {
   }
 
   get #takeoverDelayMs(): number {
-    return Math.max(
-      takeoverMinMs,
-      Math.min(takeoverMaxMs, takeoverFactor * this.#averageDurationMs),
-    );
+    const delayMs = takeoverFactor * this.#averageDurationMs;
+    return Math.max(takeoverMinMs, Math.min(takeoverMaxMs, delayMs));
   }
 
   #send(

@@ -1,7 +1,4 @@
-/**
- * Connects two-phase commit to one group's sharded state machine: applies protocol commands,
- * reports locks, and runs the recovery coordinator while this server leads.
- */
+/** Connects two-phase commit to a group's state machine: protocol commands, locks and recovery. */
 import type { LeaveOffice, Office } from '../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardObjection } from '../shardable/shardable.js';
@@ -49,14 +46,10 @@ export class ShardTransactions<C, R> {
       const key = `${transaction} ${from}`;
       const holder = byId.get(key);
       if (holder !== undefined) holder.shards.push(shard);
-      else
-        byId.set(key, {
-          from,
-          transaction,
-          at,
-          shards: [shard],
-          ...this.#groupsOf(from, transaction),
-        });
+      else {
+        const groups = this.#groupsOf(from, transaction);
+        byId.set(key, { from, transaction, at, shards: [shard], ...groups });
+      }
     }
     return [...byId.values()];
   }

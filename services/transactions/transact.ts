@@ -161,13 +161,8 @@ class RetryLoop<C, R> {
 
   /** Coordinates the transaction until it finishes or the deadline passes. */
   #coordinate(transaction: TransactionRecord<C>, lowWatermark: number): void {
-    const {
-      probe,
-      clock,
-      returnsAtCommit,
-      waitsForLocks = true,
-      onSettledOrBlocked,
-    } = this.#options;
+    const { probe, clock, returnsAtCommit, onSettledOrBlocked } = this.#options;
+    const { waitsForLocks = true } = this.#options;
     let isReported = false;
     const reportOnce = (report: () => void) => {
       if (isReported) return;

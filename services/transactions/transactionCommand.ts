@@ -26,6 +26,7 @@ export interface TransactionRecord<C> {
 interface TransactionIdentity {
   /** The first participant. */
   readonly from: string;
+  /** The transaction id: the index of its `begin` entry in the first participant's log. */
   readonly transaction: number;
   readonly life?: number | undefined;
   /** Low watermark: all of the first participant's transactions with lower ids have finished. */
@@ -99,4 +100,5 @@ export type ParticipantResult<R> =
     }
   /** The transaction is below the low watermark, so the command is stale. */
   | { readonly verdict: 'over' }
+  /** The command is invalid. */
   | { readonly verdict: 'malformed'; readonly reason: string };

@@ -1,7 +1,4 @@
-/**
- * Connects a simulated client to one server at a time. Fails over to the next server when the
- * connection ends, a request is rejected, or the server does not respond.
- */
+/** Connects a simulated client to one server, and fails over on a close, rejection or timeout. */
 import type { RequestPort } from '../../actors/client/sessionClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import type { SimulatedConnection } from '../network/connection.js';

@@ -40,16 +40,8 @@ export class Clients<C, R> {
   #acknowledgedIndex = 0;
 
   constructor(options: ClientsOptions<C, R>) {
-    const { clock, servers, network, observer, settings, machine } = options;
     this.#options = options;
-    this.#sessions = new SessionClients({
-      clock,
-      network,
-      observer,
-      settings,
-      machine,
-      servers: servers.length,
-    });
+    this.#sessions = new SessionClients({ ...options, servers: options.servers.length });
   }
 
   request({ client, command, query, abortAfterMs, stop }: LoadItem<C>): void {
@@ -118,20 +110,10 @@ export class Clients<C, R> {
     const { type } = outcome;
     const index = type === 'done' ? outcome.index : undefined;
     const value = type === 'done' ? outcome.value : undefined;
-    this.#complete(
-      operation,
-      type === 'notDone' || type === 'unknown' ? type : 'done',
-      value,
-      index,
-    );
+    const settled = type === 'notDone' || type === 'unknown' ? type : 'done';
+    this.#complete(operation, settled, value, index);
     const { client } = operation;
-    this.#options.observer.client({
-      type: 'settled',
-      client,
-      names,
-      index,
-      outcome: operation.outcome,
-    });
+    this.#options.observer.client({ type: 'settled', client, names, index, outcome: settled });
   }
 
   #requestInSession(operation: Operation<C, R>, abortAfterMs: number | undefined): void {
@@ -152,30 +134,20 @@ export class Clients<C, R> {
       if (!server.waiting.delete(operation)) return;
       if (rejection !== undefined) return this.#complete(operation, 'notDone');
       const query = jsonCodec.encode(operation.input);
-      this.#complete(
-        operation,
-        'done',
-        resultOf(() => server.actor!.stateMachine.query?.(query)),
-      );
+      const result = resultOf(() => server.actor!.stateMachine.query?.(query));
+      this.#complete(operation, 'done', result);
       this.#reportRead(server, server.actor!.lastApplied, knownIndices);
     };
     server.actor!.read((rejection) => server.whenRunning(() => onReadReady(rejection)));
   }
 
-  #complete(
-    operation: Operation<C, R>,
-    outcome: Operation['outcome'],
-    value?: unknown,
-    index = 0,
-  ): void {
+  #complete(operation: Operation<C, R>, outcome: Operation['outcome'], value?: unknown, index = 0) {
     operation.returned = this.#options.clock.nowMs;
     operation.outcome = outcome;
     if (outcome === 'done' && value !== undefined) operation.output = value as R;
     this.#options.tracer.settled(this.history.lastIndexOf(operation), operation);
-    if (outcome !== 'done') return;
-    if (operation.kind === 'command') {
-      this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, index);
-    }
+    if (outcome !== 'done' || operation.kind !== 'command') return;
+    this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, index);
   }
 
   /** Returns the highest acknowledged and the highest committed index in the cluster. */

@@ -68,11 +68,8 @@ export class SessionClients {
     this.#clock = exactClock(options.clock);
   }
 
-  request(
-    number: number,
-    { kind, input, abortAfterMs }: SessionRequest,
-    done: OutcomeCallback,
-  ): void {
+  request(number: number, request: SessionRequest, done: OutcomeCallback): void {
+    const { kind, input, abortAfterMs } = request;
     const client = (this.#clients[number] ??= this.#newClient(number));
     const bytes = jsonCodec.encode(input);
     const commandIds: CommandId[] = [];

@@ -13,9 +13,8 @@
  *   a permutation of the servers (symmetry reduction).
  * - `search.ts`: the search itself. `figureThree.ts` has the invariants, and `history.ts` the
  *   history variables that they need.
- * - `prefix.ts`: prints traces, and replays one to reach the initial state.
  *
- * Limits: the result holds only within the bounds (`bounds.ts`), so it reports why the search ended
+ * Limits: the result holds only within the {@link Bounds}, so it reports why the search ended
  * and which bounds pruned states. Visited states are stored as fingerprints only, and a collision
  * would hide a state. Snapshots, reads, leases and liveness are not explored.
  */
@@ -53,12 +52,12 @@ export class PrefixError extends Error {
   }
 }
 
-/** Returns the state after these lines. Throws a {@link PrefixError} if one cannot be taken. */
-function followPrefix(
-  space: StateSpace,
-  initial: ClusterState,
-  lines: readonly string[],
-): ClusterState {
+/**
+ * Returns the state after these trace lines, or throws a {@link PrefixError}. An abbreviated line
+ * selects the first enabled action that starts with it. `DropMessages` drops all messages in
+ * flight. A `#` starts a comment, and a leading number is ignored.
+ */
+function followPrefix(space: StateSpace, initial: ClusterState, lines: readonly string[]) {
   let state = initial;
   for (const [i, rawLine] of lines.entries()) {
     const line = rawLine.replace(/#.*/u, '').trim().replace(/^\d+ /u, '');
@@ -70,12 +69,7 @@ function followPrefix(
   return state;
 }
 
-function takeLine(
-  space: StateSpace,
-  state: ClusterState,
-  line: string,
-  location: string,
-): ClusterState {
+function takeLine(space: StateSpace, state: ClusterState, line: string, location: string) {
   const enabled = space.actionsOf(state);
   const lines = enabled.map((action) => actionLine(space, state, action));
   const index = lines.includes(line)
@@ -83,10 +77,8 @@ function takeLine(
     : lines.findIndex((candidate) => candidate.startsWith(line));
   if (index < 0) {
     // Every `Receive` also has a duplicate and a drop variant, so those are not listed.
-    const enabledText = lines
-      .filter((other) => !/^(Duplicate|Drop)Message/u.test(other))
-      .join('; ');
-    throw new PrefixError(`${location}: no such action is enabled; enabled: ${enabledText}`);
+    const listed = lines.filter((other) => !/^(Duplicate|Drop)Message/u.test(other));
+    throw new PrefixError(`${location}: no such action is enabled; enabled: ${listed.join('; ')}`);
   }
   const successor = space.successor(state, enabled[index]!);
   if ('state' in successor) return successor.state;
@@ -243,18 +235,15 @@ function coverageOf({ steps, histories }: StateSpace): Record<string, number> {
   };
   for (const { before, after, historyDelta } of steps.all()) {
     if (historyDelta?.election !== undefined) counts['a leader was elected']++;
-    if (historyDelta !== undefined && historyDelta.commits.length > 0)
-      counts['an entry was committed']++;
+    if (historyDelta?.commits.length) counts['an entry was committed']++;
     const logBefore = steps.servers.values[before]!.snapshot.context.log;
     const logAfter = steps.servers.values[after]!.snapshot.context.log;
     const index = Math.min(logBefore.lastIndex, logAfter.lastIndex);
     if (logBefore.termAt(index) !== logAfter.termAt(index)) counts['a suffix was overwritten']++;
   }
   for (const { elections, commits } of histories.values) {
-    const isElectedAfterCommit = elections.some(({ term }) =>
-      commits.some(({ inTerm }) => inTerm < term),
-    );
-    if (isElectedAfterCommit) counts['a leader was elected after a commit']++;
+    const isAfterCommit = elections.some(({ term }) => commits.some(({ inTerm }) => inTerm < term));
+    if (isAfterCommit) counts['a leader was elected after a commit']++;
   }
   return counts;
 }

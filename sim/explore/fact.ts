@@ -48,18 +48,12 @@ export function factsOfServer(server: ExploredServer): Fact[] {
   );
   for (const { number, currentTerm: term, votedFor: object, entries, lastIndex } of writes) {
     const distance = number - durableNumber;
-    facts.push({
-      text: `writes ${distance}: ${term} ${entriesText(entries)} ${lastIndex}`,
-      subject,
-      object,
-    });
+    const text = `writes ${distance}: ${term} ${entriesText(entries)} ${lastIndex}`;
+    facts.push({ text, subject, object });
   }
   for (const { awaits, message, to: object } of waiting) {
-    facts.push({
-      text: `holds back until ${awaits - durableNumber}: ${describeMessage(message)}`,
-      subject,
-      object,
-    });
+    const text = `holds back until ${awaits - durableNumber}: ${describeMessage(message)}`;
+    facts.push({ text, subject, object });
   }
   return facts;
 }

@@ -1,7 +1,4 @@
-/**
- * History variables, as in raft.tla: the past elections and commits that the invariants need, and
- * the counts of bounded actions. No server can read them.
- */
+/** History variables (raft.tla), hidden from servers: past elections, commits and action counts. */
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
 

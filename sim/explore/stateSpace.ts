@@ -181,13 +181,8 @@ export class StateSpace {
     const added = step.sends.filter((sent) => !remaining.includes(sent));
     const messages = added.length === 0 ? remaining : [...remaining, ...added];
     if (messages.length > this.#bounds.messages) return { cut: 'messages' };
-    return {
-      state: {
-        servers,
-        messages,
-        history: this.#nextHistory(state.history, name, step.historyDelta),
-      },
-    };
+    const history = this.#nextHistory(state.history, name, step.historyDelta);
+    return { state: { servers, messages, history } };
   }
 
   /** Returns a fingerprint that is the same for all permutations of the servers. */

@@ -1,7 +1,4 @@
-/**
- * Memoizes server steps. A step depends only on the server's state and the event, so the statechart
- * runs once for each pair, however many cluster states contain it.
- */
+/** Memoizes server steps: the statechart runs once for each pair of server state and event. */
 
 import type { ServerEvent } from '../../machines/context.js';
 import type { Send } from '../../machines/effects.js';

@@ -1,7 +1,4 @@
-/**
- * The clients of a multi-group simulation. Each follows redirects and caches the owner of every
- * partition, so its routing information can be stale.
- */
+/** The clients of a multi-group run. They follow redirects and cache owners, which go stale. */
 import { type Codec, jsonCodec } from '../../actors/applying/stateMachine.js';
 import { type OutcomeCallback, SessionClient } from '../../actors/client/sessionClient.js';
 import type { Clock } from '../../actors/time/clock.js';
@@ -29,10 +26,7 @@ export interface GroupClientOptions {
   readonly isCutOff?: ((group: string) => boolean) | undefined;
 }
 
-/**
- * A client of several groups: a simulated user, or a server that sends commands to another group.
- * It keeps one session per group, using the production session client.
- */
+/** A user or server that sends to several groups, with one production session for each. */
 export class GroupClient {
   readonly #options: GroupClientOptions;
   readonly #sessions = new Map<string, SessionClient>();
@@ -42,12 +36,7 @@ export class GroupClient {
   }
 
   /** Sends one request; a state machine's error is a normal outcome. Returns an abort function. */
-  send(
-    group: string,
-    kind: 'command' | 'query',
-    request: unknown,
-    done: OutcomeCallback,
-  ): () => void {
+  send(group: string, kind: 'command' | 'query', request: unknown, done: OutcomeCallback) {
     const session = this.#sessions.get(group) ?? this.#sessionWith(group);
     this.#sessions.set(group, session);
     const { codec = jsonCodec } = this.#options;
@@ -60,16 +49,8 @@ export class GroupClient {
     const simulation = groups.get(group);
     if (simulation === undefined) throw new RangeError(`${group}: there is no such group`);
     const { network, clock: virtualClock } = simulation.surroundings;
-    const servers = simulation.servers.length;
-    const noListeners = { sending: () => {}, moved: () => {} };
-    const port = new ClientPort({
-      client,
-      servers,
-      beside,
-      clock: virtualClock,
-      network,
-      ...noListeners,
-    });
+    const link = { clock: virtualClock, network, sending: () => {}, moved: () => {} };
+    const port = new ClientPort({ client, servers: simulation.servers.length, beside, ...link });
     return new SessionClient({
       port: {
         // A partitioned client gets no response, and retries.
@@ -126,21 +107,15 @@ export class GroupClients<C, R> {
 
   /** Issues a request. Calls `done` with the recorded operation and the client's raw outcome. */
   request(
-    { client: clientId, command, query, group, abortAfterMs }: Omit<GroupLoadItem<C>, 'at'>,
+    { client: id, command, query, group, abortAfterMs }: Omit<GroupLoadItem<C>, 'at'>,
     done: (operation: Operation<C, R>, outcome: CallOutcome) => void = () => {},
   ): void {
     const { clock, directions, first } = this.#options;
-    const { client, owners } = this.#clientOf(clientId);
+    const { client, owners } = this.#clientOf(id);
     const kind = command === undefined ? 'query' : 'command';
     const input = (command ?? query) as C;
     const called = clock.nowMs;
-    const operation: Operation<C, R> = {
-      client: clientId,
-      kind,
-      input,
-      called,
-      outcome: 'unknown',
-    };
+    const operation: Operation<C, R> = { client: id, kind, input, called, outcome: 'unknown' };
     if (group === undefined) this.history.push(operation);
     const part = directions.partOf(input);
     let abort = () => {};
@@ -164,18 +139,13 @@ export class GroupClients<C, R> {
     return this.history.filter(({ returned }) => returned === undefined);
   }
 
-  #clientOf(clientId: number): RoutingClient {
-    let routingClient = this.#clients.get(clientId);
+  #clientOf(id: number): RoutingClient {
+    let routingClient = this.#clients.get(id);
     if (routingClient !== undefined) return routingClient;
     const { clock, groups } = this.#options;
-    const client = new GroupClient({
-      client: clientId,
-      groups,
-      clock: exactClock(clock),
-      timeoutMs,
-    });
+    const client = new GroupClient({ client: id, groups, clock: exactClock(clock), timeoutMs });
     routingClient = { client, owners: new Map() };
-    this.#clients.set(clientId, routingClient);
+    this.#clients.set(id, routingClient);
     return routingClient;
   }
 }

@@ -10,8 +10,7 @@
  * - `model.ts`: the sequential specification. `register.ts`, `kv.ts`, `runningSum.ts` and
  *   `reducerModel.ts` implement it.
  * - `search.ts`: the search over one partition, with look-ahead pruning.
- * - `timeline.ts`: the remaining calls and returns. `visited.ts`: the visited configurations.
- * - `explanation.ts`: describes a violation in one line.
+ * - `visited.ts`: the visited configurations.
  *
  * An operation with an unknown outcome may take effect at any time after its call, or never.
  * Configurations are compared exactly, so a hash collision cannot change a verdict. The problem is
@@ -26,7 +25,7 @@ import type { Verdict, Violated } from './verdict.js';
 export interface StuckOperation<S> {
   readonly index: number;
   readonly key: string | undefined;
-  /** The length of that order, out of `total` operations. */
+  /** The length of the longest valid order, out of `total` operations. */
   readonly orderLength: number;
   readonly total: number;
   /** The states in which the operation was tried. */
@@ -206,13 +205,8 @@ class Partition<S, I, O> {
         .filter(({ stuck }) => stuck[0] === deadEnd!.stuck[0])
         .map(({ state }) => state),
     });
-    return {
-      verdict: 'violated',
-      ...(key !== undefined && { key }),
-      longest,
-      stuckAt,
-      explanation,
-    };
+    const partition = key !== undefined && { key };
+    return { verdict: 'violated', ...partition, longest, stuckAt, explanation };
   }
 }
 

@@ -1,7 +1,4 @@
-/**
- * Generates concurrent key-value histories for testing checkers. Each operation takes effect at a
- * random time between its call and its return.
- */
+/** Generates concurrent key-value histories with random linearization points, to test checkers. */
 import { draw } from '../random.js';
 import type { KvInput, KvValue } from './kv.js';
 import type { Operation } from './operation.js';
@@ -56,24 +53,15 @@ export function kvHistory(options: KvHistoryOptions): KvOperation[] {
   return operations.sort((a, b) => a.called - b.called);
 }
 
-function apply(
-  entry: { value: KvValue; earlier: KvValue },
-  input: KvInput,
-  isDuplicated: boolean,
-): void {
+function apply(entry: { value: KvValue; earlier: KvValue }, input: KvInput, isDuplicated: boolean) {
   if (input.type === 'get') return;
   entry.earlier = entry.value;
   const before = input.type === 'append' ? (entry.value ?? '') : '';
   entry.value = before + input.value + (isDuplicated ? input.value : '');
 }
 
-function planOperations({
-  seed,
-  clients,
-  operations,
-  keys,
-  unknownPercent = 0,
-}: KvHistoryOptions): PlannedOperation[] {
+function planOperations(options: KvHistoryOptions): PlannedOperation[] {
+  const { seed, clients, operations, keys, unknownPercent = 0 } = options;
   const freeAtMs = Array.from({ length: clients }, () => 0);
   return Array.from({ length: operations }, (_, i): PlannedOperation => {
     const drawn = (salt: number, below: number) => draw(seed, drawPurpose, i, salt) % below;
@@ -82,11 +70,8 @@ function planOperations({
     const returned = called + 1 + drawn(1, durationMsMax);
     freeAtMs[client] = returned;
     const effectMs = called + drawn(2, returned - called + 1);
-    const input = kvInput(
-      `${drawn(3, keys)}`,
-      drawn(4, 10),
-      `${client}.${Math.floor(i / clients)} `,
-    );
+    const value = `${client}.${Math.floor(i / clients)} `;
+    const input = kvInput(`${drawn(3, keys)}`, drawn(4, 10), value);
     const isUnknown = drawn(5, 100) < unknownPercent;
     const isLost = isUnknown && drawn(6, 2) === 0;
     return { client, input, called, effectMs, returned, isUnknown, isLost };
@@ -108,19 +93,13 @@ function defectIndex(planned: readonly PlannedOperation[], defect: KvDefect | un
     if (i < middle || operation.isUnknown) return false;
     const isSameKey = (other: PlannedOperation) =>
       other.input.key === operation.input.key && !other.isUnknown;
-    return revealsDefect(
-      operation,
-      planned.slice(0, i).filter(isSameKey),
-      planned.slice(i + 1).filter(isSameKey),
-    );
+    const before = planned.slice(0, i).filter(isSameKey);
+    return revealsDefect(operation, before, planned.slice(i + 1).filter(isSameKey));
   });
 }
 
 /** Whether this is a get whose preceding write is an append that returned before the get began. */
-function isAfterAppend(
-  { called, input }: PlannedOperation,
-  before: readonly PlannedOperation[],
-): boolean {
+function isAfterAppend({ called, input }: PlannedOperation, before: readonly PlannedOperation[]) {
   const last = before.findLast((other) => other.input.type !== 'get');
   return input.type === 'get' && last?.input.type === 'append' && last.returned < called;
 }

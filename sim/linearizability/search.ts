@@ -16,7 +16,10 @@ export interface OperationInterval {
   readonly returned: number;
 }
 
-/** Operations keep their given numbers. Positions count calls and returns by time, from 1. */
+/**
+ * The calls and returns of completed operations, as a doubly linked list in time order. Positions
+ * count from 1. An operation is unlinked when it is linearized, and relinked on backtracking.
+ */
 export class Timeline {
   readonly #operations: Int32Array;
   readonly #isReturn: Uint8Array;

@@ -21,6 +21,7 @@ export interface OutgoingMessage {
 export interface Duplicate {
   /** Delay after the first delivery, in ms. */
   readonly laterMs: number;
+  /** Called when the duplicate is delivered. */
   readonly arrived: () => void;
 }
 
@@ -60,6 +61,7 @@ export class ActiveFaults {
     };
   }
 
+  /** Whether no fault is active. */
   get isFair(): boolean {
     return this.#faults.length === 0;
   }

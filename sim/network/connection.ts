@@ -122,6 +122,7 @@ export class SimulatedConnection implements ForwardStream {
     this.#pending.settleAll(transportResponses.streamEnded);
   }
 
+  /** Breaks the connection, and notifies the dialer if it is still running. */
   end(): void {
     if (this.#isBroken) return;
     this.#isBroken = true;

@@ -117,6 +117,7 @@ export class Endpoint implements ConnectionEnd {
   readonly clients$ = new Subject<Forwarded>();
   /** Calls `run` as soon as the process can handle input. */
   readonly hear: (run: () => void) => void;
+  /** The inbound connections. */
   readonly connections: SimulatedConnection[] = [];
   isOpen = false;
   /** The peer checks of this process; undefined until the endpoint opens. */
@@ -126,6 +127,7 @@ export class Endpoint implements ConnectionEnd {
     this.hear = hear;
   }
 
+  /** Stops sending and receiving, and breaks the inbound connections. */
   close(): void {
     this.isOpen = false;
     for (const connection of this.connections.splice(0)) connection.end();
@@ -164,8 +166,11 @@ export class Network {
   readonly #writer = new ByteWriter();
   /** Calls `deliver` as soon as the receiving process can handle input. */
   readonly #dispatch: (to: number, deliver: () => void) => void;
+  /** Called before each delivery. */
   onDelivery: ((transit: MessageTransit) => void) | undefined;
+  /** Called for each lost message. */
   onLoss: ((transit: MessageTransit) => void) | undefined;
+  /** Called when a message cannot be decoded. */
   onUnreadable: ((from: number, reason: string) => void) | undefined;
   #sendListeners: { matches(message: Message): boolean; listener(from: number): void }[] = [];
   #lostCount = 0;
@@ -253,6 +258,7 @@ export class Network {
     this.#sendListeners.push({ matches, listener });
   }
 
+  /** Closes the endpoint of a server that was killed. */
   disconnect(server: number): void {
     this.#endpoints[server]?.close();
   }

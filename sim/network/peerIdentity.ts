@@ -31,6 +31,7 @@ export class PeerVerifier {
     this.#reach = reach;
   }
 
+  /** Whether the server with this store id is an acceptable peer. */
   accepts(serverId: ServerId, storeId: string): boolean {
     const reach = this.#reach;
     if (reach !== undefined && !Object.hasOwn(reach.servers, serverId)) return false;
@@ -38,12 +39,14 @@ export class PeerVerifier {
     return expectedStoreId === undefined || expectedStoreId === storeId;
   }
 
+  /** Records the store id of an accepted peer. */
   meet(serverId: ServerId, storeId: string): void {
     if (this.#stores.has(serverId)) return;
     this.#stores.set(serverId, storeId);
     this.#onNewPeer(serverId, storeId);
   }
 
+  /** Whether the log records the server as removed. */
   knowsRemoved(serverId: ServerId): boolean {
     return this.#reach?.retired.includes(serverId) === true;
   }

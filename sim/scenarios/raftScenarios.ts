@@ -330,10 +330,7 @@ const figure8 = scenario('R17', 'Figure8', { servers: 5 }, (lab) => {
   lab.agreeOn(lab.draw(10_000), 5, true);
 });
 
-/**
- * Leaders are disconnected half of the time, and later responses are reordered too. The network
- * stays unreliable for the final agreement.
- */
+/** Leaders are often disconnected and responses reordered. The network never becomes reliable. */
 const figure8Unreliable = scenario('R19', 'Figure8Unreliable', fiveUnreliable, (lab) => {
   lab.agreeOn(lab.draw(10_000), 1, true);
   for (let i = 0; i < iterations; i++) {
@@ -410,7 +407,7 @@ function* submitLoop(
   lab: Lab,
   client: number,
   committed: number[],
-  load: { readonly isOver: boolean },
+  load: { isOver: boolean },
 ): Task {
   while (!load.isOver) {
     const command = lab.draw(2 ** 31);

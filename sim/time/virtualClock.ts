@@ -11,23 +11,23 @@ export interface ScheduledEvent {
 }
 
 export class VirtualClock {
-  /**
-   * The current cause, used for tracing; initially 0. Each event captures it when scheduled, and
-   * restores it when run.
-   */
+  /** The current cause, for tracing. Events capture it when scheduled and restore it when run. */
   origin = 0;
   #nowMs = 0;
   #scheduledCount = 0;
   readonly #heap: ScheduledEvent[] = [];
 
+  /** The current time, in virtual ms since the start. */
   get nowMs(): number {
     return this.#nowMs;
   }
 
+  /** The number of events scheduled so far. */
   get scheduled(): number {
     return this.#scheduledCount;
   }
 
+  /** The due time of the next event, if any. */
   get nextMs(): number | undefined {
     this.#dropCancelled();
     return this.#heap[0]?.at;

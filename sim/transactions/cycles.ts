@@ -9,10 +9,7 @@ export interface CycleStep {
 /** The search budget, in edge visits. It is checked between rounds of the deepening search. */
 const stepsMax = 20_000_000;
 
-/**
- * Maps each node to its strongly connected component, or to -1 if it is on no cycle of the given
- * edge kinds. Uses Tarjan's algorithm, without recursion.
- */
+/** Maps each node to its strongly connected component (iterative Tarjan); -1 if on no cycle. */
 export function findComponents(graph: Graph, kinds: number): Int32Array {
   const component = new Int32Array(graph.nodes).fill(-1);
   const search = new TarjanSearch(graph, kinds);

@@ -1,7 +1,4 @@
-/**
- * Activities: the side effects of replicated machines. Only the leader runs an activity. Its
- * outcome goes into the log, and every server applies it as an event.
- */
+/** Activities: side effects that only the leader runs. The log carries their outcomes as events. */
 import { fromPromise, type PromiseActorLogic } from 'xstate';
 
 /** The argument of an activity's function. */

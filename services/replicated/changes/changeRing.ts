@@ -66,10 +66,7 @@ export class ChangeRing {
       this.#dropOldest();
   }
 
-  /**
-   * Returns up to about 1 MiB of an instance's changes after `version`, oldest first. Returns
-   * undefined if some may have been dropped.
-   */
+  /** Returns up to about 1 MiB of changes after `version`, in order; undefined after a gap. */
   after(address: string, version: number): ChangeBatch | undefined {
     if (version < this.#retainedAfter) return undefined;
     const changes: InstanceChange[] = [];
@@ -106,13 +103,7 @@ export class ChangeRing {
 }
 
 /** Replaces a dropped change, so that its strings can be garbage-collected. */
-const tombstone: StoredChange = {
-  address: '',
-  version: 0,
-  text: undefined,
-  eventsJson: undefined,
-  length: 0,
-};
+const tombstone = { address: '', version: 0, text: undefined, eventsJson: undefined, length: 0 };
 
 function parseChange({ version, text, eventsJson }: StoredChange): InstanceChange {
   return {

@@ -1,7 +1,4 @@
-/**
- * Subscribes to the changes of one instance, and delivers each once and in order. Servers in this
- * process push their changes; remote servers are long-polled.
- */
+/** Delivers an instance's changes once and in order: pushed locally, long-polled remotely. */
 import type { EventObject } from 'xstate';
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import type { Stream } from '../../../actors/observing/stream.js';

@@ -82,6 +82,4 @@ export function unpackError(packed: unknown): Error {
   return Object.assign(new Error(message), { name }, code === undefined ? {} : { code });
 }
 
-interface NodeError extends Error {
-  readonly code: string;
-}
+type NodeError = Error & { readonly code: string };

@@ -1,7 +1,4 @@
-/**
- * Deterministic time and randomness for replicated machines. Both derive from the log entry being
- * applied, so they are the same on every server and at every replay.
- */
+/** Deterministic time and randomness for replicated machines, derived from the log entry. */
 
 import { systemRandom } from '../../../actors/random.js';
 import { systemClock } from '../../../actors/time/clock.js';

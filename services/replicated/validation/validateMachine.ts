@@ -19,18 +19,15 @@ import { type ActivityWork, activityFunctionOf } from '../activities/activity.js
 import { pack } from '../packing/pack.js';
 import type { Finding } from './notReplicable.js';
 
-const useActivityInstead = 'invoke an activity(), or send an event from outside';
+const useActivity = 'invoke an activity(), or send an event from outside';
 const emitInstead = 'emit() an event, and run the side effect in a listener';
 
 /** The built-in actions that cannot be replicated, each with a reason and a remedy. */
 const forbiddenActions: Readonly<Record<string, readonly [reason: string, remedy: string]>> = {
-  [builtInActionTypes.sendTo]: [
-    'an event to an actor would stay on one server',
-    useActivityInstead,
-  ],
+  [builtInActionTypes.sendTo]: ['an event to an actor would stay on one server', useActivity],
   [builtInActionTypes.spawnChild]: [
     'a child actor runs on every server, and is lost at a restart',
-    useActivityInstead,
+    useActivity,
   ],
   [builtInActionTypes.stopChild]: ['there are no child actors', 'remove it'],
   [builtInActionTypes.log]: ['every server would log it, and again at each replay', emitInstead],
@@ -63,17 +60,13 @@ class MachineValidator {
     try {
       pack(context, 'context');
     } catch (error) {
-      this.#report(
-        id,
-        (error as Error).message,
-        'use JSON values, Map, Set, Date, Uint8Array or bigint',
-      );
+      const remedy = 'use JSON values, Map, Set, Date, Uint8Array or bigint';
+      this.#report(id, (error as Error).message, remedy);
     }
   }
 
   #checkInvocations(machine: AnyStateMachine): void {
-    for (const { state, id, source, work, logic, ...details } of invocationsOf(machine)) {
-      const { isMissing, systemId } = details;
+    for (const { state, id, source, work, logic, isMissing, systemId } of invocationsOf(machine)) {
       const label = isInline(source) ? id : source;
       if (isMissing) this.#reportMissing(state, 'actor', label);
       else if (work === undefined) {
@@ -81,11 +74,8 @@ class MachineValidator {
         this.#report(state, reason, remedyFor(logic));
       }
       if (systemId === undefined) continue;
-      this.#report(
-        state,
-        `${label} has the systemId ${systemId}`,
-        'remove it: no actor can look it up',
-      );
+      const reason = `${label} has the systemId ${systemId}`;
+      this.#report(state, reason, 'remove it: no actor can look it up');
     }
   }
 
@@ -151,11 +141,8 @@ class MachineValidator {
   }
 
   #reportMissing(location: string, kind: string, name: string): void {
-    this.#report(
-      location,
-      `${kind} ${name} has no implementation`,
-      `define it in setup({ ${kind}s })`,
-    );
+    const remedy = `define it in setup({ ${kind}s })`;
+    this.#report(location, `${kind} ${name} has no implementation`, remedy);
   }
 }
 
@@ -174,14 +161,12 @@ function remedyFor(logic: unknown): string {
   return 'use `after` for timers, and send external events with execute()';
 }
 
-export type Work = ActivityWork;
-
 export interface MachineInvocation {
   readonly state: string;
   readonly id: string;
   readonly source: string;
   /** The activity's function; undefined if the actor is not an activity. */
-  readonly work: Work | undefined;
+  readonly work: ActivityWork | undefined;
   readonly logic: unknown;
   readonly isMissing: boolean;
   readonly systemId: string | undefined;
@@ -201,18 +186,9 @@ function invocationsUnder(
     const nameOrLogic = invoked[index];
     const logic = typeof nameOrLogic === 'string' ? actors[nameOrLogic] : nameOrLogic;
     const isMissing = logic === undefined;
-    return {
-      state: node.id,
-      id,
-      source,
-      work: activityFunctionOf(logic),
-      logic,
-      isMissing,
-      systemId,
-    };
+    const work = activityFunctionOf(logic);
+    return { state: node.id, id, source, work, logic, isMissing, systemId };
   });
-  return [
-    ...direct,
-    ...Object.values(node.states).flatMap((child) => invocationsUnder(child, actors)),
-  ];
+  const nested = Object.values(node.states).flatMap((child) => invocationsUnder(child, actors));
+  return [...direct, ...nested];
 }

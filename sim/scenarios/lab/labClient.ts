@@ -42,7 +42,7 @@ export class LabClient {
   *ask(
     kind: 'command' | 'query',
     bytes: Uint8Array,
-    timeoutMs: number = defaultTimeoutMs,
+    timeoutMs = defaultTimeoutMs,
   ): Task<CallOutcome> {
     let outcome: CallOutcome | undefined;
     if (kind === 'command') this.#commandIds.set(bytes, []);
