@@ -86,14 +86,8 @@ export class Simulation<C = unknown, R = unknown> {
     this.#members = new MembershipTracker(ids.slice(0, schedule.founders));
     const [activeFaults, tracer] = [this.#activeFaults, new Tracer(clock, options.onEvent)];
     const observer = new Observer(clock, laws, tracer);
-    const network = new Network(
-      clock,
-      seed,
-      activeFaults,
-      ids,
-      schedule.deviations,
-      (to, deliver) => this.#hosts[to]!.whenRunning(deliver),
-    );
+    const dispatch = (to: number, deliver: () => void) => this.#hosts[to]!.whenRunning(deliver);
+    const network = new Network(clock, seed, activeFaults, ids, schedule.deviations, dispatch);
     network.meetings.areTold = schedule.founders !== undefined;
     network.onLoss = ({ from, to, message }) => tracer.lost(ids[from]!, ids[to]!, message.type);
     network.onUnreadable = (from, reason) => observer.unreadable(this.#hosts[from]!, reason);
@@ -121,12 +115,8 @@ export class Simulation<C = unknown, R = unknown> {
     const [machine, settings, hosts] = [options.clientMachine, schedule.clients, this.#hosts];
     const shared = { clock, seed, network, tracer };
     this.#clients = new Clients({ ...shared, servers: hosts, observer, settings, machine });
-    this.#faultScheduler = new FaultScheduler({
-      ...shared,
-      hosts,
-      activeFaults,
-      members: this.#members,
-    });
+    const members = this.#members;
+    this.#faultScheduler = new FaultScheduler({ ...shared, hosts, activeFaults, members });
     this.#start();
   }
 

@@ -65,8 +65,4 @@ export class WatchRequests {
 }
 
 const noSession = { sessionId: 0, sequence: 0, firstUnacknowledged: 0 } as const;
-const stopped: CallOutcome = {
-  type: 'notDone',
-  cause: 'stopped',
-  reason: 'the client was stopped',
-};
+const stopped = { type: 'notDone', cause: 'stopped', reason: 'the client was stopped' } as const;

@@ -49,11 +49,8 @@ export class ReadQueue {
    */
   rejectPending(reason: string, commitIndex = 0): void {
     const uncommitted = this.#confirmed.filter((batch) => batch.readIndex > commitIndex);
-    const rejected = [
-      ...uncommitted.flatMap((batch) => batch.reads),
-      ...(this.#inFlight ?? []),
-      ...this.#queued,
-    ];
+    const confirmed = uncommitted.flatMap((batch) => batch.reads);
+    const rejected = [...confirmed, ...(this.#inFlight ?? []), ...this.#queued];
     this.#confirmed = this.#confirmed.filter((batch) => batch.readIndex <= commitIndex);
     this.#inFlight = undefined;
     this.#queued = [];

@@ -21,16 +21,9 @@ function makeTables(): Int32Array[] {
   return tables;
 }
 
-const [t0, t1, t2, t3, t4, t5, t6, t7] = makeTables() as [
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-  Int32Array,
-];
+type Table = Int32Array;
+type Tables = [Table, Table, Table, Table, Table, Table, Table, Table];
+const [t0, t1, t2, t3, t4, t5, t6, t7] = makeTables() as Tables;
 
 /** A native CRC-32 of `bytes` that continues from the checksum `seed`. */
 export type NativeCrc32 = (bytes: Uint8Array, seed: number) => number;

@@ -125,26 +125,19 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
     formatNumber(fired),
     formatNumber(mattered),
   ]);
-  return textTable(
-    [
-      { title: 'FAULT', align: 'left' },
-      { title: 'FIRED', align: 'right' },
-      { title: 'MATTERED', align: 'right' },
-    ],
-    rows,
-  );
+  return countTable(['FAULT', 'FIRED', 'MATTERED'], rows);
 }
 
 /** Formats the coverage counters, except the missed ones, which are listed separately. */
 function coverageTable({ sometimes, missed }: Campaign): string[] {
   const seen = Object.entries(sometimes).filter(([name]) => !missed.includes(name));
-  return textTable(
-    [
-      { title: 'SOMETIMES', align: 'left' },
-      { title: 'TIMES', align: 'right' },
-    ],
-    seen.map(([name, count]) => [name, formatNumber(count)]),
-  );
+  const rows = seen.map(([name, count]) => [name, formatNumber(count)]);
+  return countTable(['SOMETIMES', 'TIMES'], rows);
+}
+
+function countTable(titles: readonly string[], rows: readonly string[][]) {
+  const columns = titles.map((title, i) => ({ title, align: i === 0 ? 'left' : 'right' }) as const);
+  return textTable(columns, rows);
 }
 
 function formatNumber(value: number, digits = 0): string {

@@ -77,11 +77,8 @@ const historyBytesMax = 256 * 1_024 * 1_024;
 const operationsShownMax = 5;
 const lineLengthMax = 200;
 
-const models: Readonly<Record<Exclude<HistoryModel, 'transactions'>, Model<any, any, any>>> = {
-  register,
-  kv,
-  sum,
-};
+type LinearizableModel = Exclude<HistoryModel, 'transactions'>;
+const models: Readonly<Record<LinearizableModel, Model<any, any, any>>> = { register, kv, sum };
 
 const exitCodes: Readonly<Record<Verdict['verdict'], number>> = {
   linearizable: verdictCodes.held,

@@ -15,12 +15,8 @@ const endReasons: Readonly<Record<Exploration['end'], string>> = {
 };
 
 export function explorationLines(exploration: Exploration): string[] {
-  return [
-    ...verdictLines(exploration),
-    ...prunedLines(exploration),
-    sizeLine(exploration),
-    ...coverageLines(exploration),
-  ];
+  const statistics = [sizeLine(exploration), ...coverageLines(exploration)];
+  return [...verdictLines(exploration), ...prunedLines(exploration), ...statistics];
 }
 
 export function explorationDocument(exploration: Exploration): object {

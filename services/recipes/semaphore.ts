@@ -132,11 +132,8 @@ function renewGrant(
 ): Partial<SemaphoreContext> {
   const claim = createClaim(event);
   const isRenewed = (client: Holder) => client.claim === claim.claim && client.token === token;
-  return {
-    holders: context.holders.map((client) =>
-      isRenewed(client) ? extendClaim(client, claim) : client,
-    ),
-  };
+  const extend = (held: Holder) => (isRenewed(held) ? extendClaim(held, claim) : held);
+  return { holders: context.holders.map(extend) };
 }
 
 function release(

@@ -38,11 +38,7 @@ export class ShardArrivals {
   constructor(packed: readonly PackedArrivals[]) {
     for (const { group, life = 0, floor, decided, staged } of packed) {
       const pieces = staged.map(
-        (stagedMove) =>
-          [
-            stagedMove.move,
-            { attempt: stagedMove.attempt, pieces: new Map(stagedMove.pieces) },
-          ] as const,
+        ({ move, attempt, pieces }) => [move, { attempt, pieces: new Map(pieces) }] as const,
       );
       const source = { life, floor, decided: new Map(decided), staged: new Map(pieces) };
       this.#sources.set(group, source);

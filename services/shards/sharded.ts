@@ -105,18 +105,10 @@ export class ShardLeader<C> {
       table: () => shards().table,
       onDecided: (range, isTaken) => this.#rebalancer.onDecided(range, isTaken),
     });
-    this.#broadcaster = new PlanBroadcaster({
-      ...options,
-      exchange,
-      status,
-      onBroadcast: () => this.#rebalancer.reconcile(),
-    });
-    this.#rebalancer = new Rebalancer({
-      ...options,
-      exchange,
-      status,
-      mayBegin: () => this.#broadcaster.isBroadcastComplete,
-    });
+    const onBroadcast = () => this.#rebalancer.reconcile();
+    const mayBegin = () => this.#broadcaster.isBroadcastComplete;
+    this.#broadcaster = new PlanBroadcaster({ ...options, exchange, status, onBroadcast });
+    this.#rebalancer = new Rebalancer({ ...options, exchange, status, mayBegin });
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
   }
 
@@ -215,14 +207,8 @@ class Sharded<C, R, Q, A> {
         const leave = machine.lead?.(office);
         const [codec, shards] = [this.#codec, () => this.#shards];
         const isLocked = (range: Shards) => this.#transactions.isAnyLocked(range);
-        const leader = new ShardLeader({
-          ...this.#options,
-          office,
-          machine,
-          codec,
-          shards,
-          isLocked,
-        });
+        const options = { ...this.#options, office, machine, codec, shards, isLocked };
+        const leader = new ShardLeader(options);
         this.#leader = leader;
         const stopRecovery = this.#transactions.lead(office);
         return () => {

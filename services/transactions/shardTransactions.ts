@@ -115,14 +115,9 @@ export class ShardTransactions<C, R> {
     const { codec, neighbours, group } = this.#options;
     if (codec === undefined) return () => {};
     const participant = () => this.#participant;
-    const recovery = new RecoveryCoordinator({
-      office,
-      codec,
-      neighbours,
-      group,
-      participant,
-      isLost: (otherGroup) => this.#isLost(otherGroup),
-    });
+    const isLost = (other: string) => this.#isLost(other);
+    const options = { office, codec, neighbours, group, participant, isLost };
+    const recovery = new RecoveryCoordinator(options);
     this.#recovery = recovery;
     return () => {
       this.#recovery = undefined;

@@ -65,11 +65,8 @@ export class TransactionBatcher<C, R> {
     const queueKey = [options.returnsAtCommit === true, ...options.groups.toSorted()].join();
     const queue: BatchQueue<C, R> = this.#queues.get(queueKey) ?? newQueue();
     this.#queues.set(queueKey, queue);
-    queue.waiting.push({
-      options,
-      deadlineMs: options.clock.monotonicMs() + options.timeoutMs,
-      done,
-    });
+    const deadlineMs = options.clock.monotonicMs() + options.timeoutMs;
+    queue.waiting.push({ options, deadlineMs, done });
     this.#dispatch(queue);
   }
 

@@ -88,13 +88,8 @@ export class SessionClients {
   stop(number: number): void {
     const client = (this.#clients[number] ??= this.#newClient(number));
     const called = this.#options.clock.nowMs;
-    const stop: Operation = {
-      client: number,
-      kind: 'command',
-      input: 'stop',
-      called,
-      outcome: 'unknown',
-    };
+    const request = { kind: 'command', input: 'stop' } as const;
+    const stop: Operation = { client: number, ...request, called, outcome: 'unknown' };
     this.#stopping.add(stop);
     client.session.stop(() => this.#stopping.delete(stop));
   }

@@ -70,14 +70,8 @@ export class GroupLinks {
     };
     const isCutOff = (to: string) =>
       [...this.#cutOffs].some(({ group }) => group === from || group === to);
-    return new GroupClient({
-      ...this.#clientOptions,
-      client: clientNumberBase * incarnation + serverIndex,
-      groups,
-      clock,
-      timeoutMs,
-      isCutOff,
-    });
+    const client = clientNumberBase * incarnation + serverIndex;
+    return new GroupClient({ ...this.#clientOptions, client, groups, clock, timeoutMs, isCutOff });
   }
 }
 

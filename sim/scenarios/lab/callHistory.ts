@@ -7,6 +7,7 @@ import { assertThat } from './scenarioFailed.js';
 import type { Task } from './task.js';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
+type PendingOperation = Mutable<Operation<KvInput, KvValue>>;
 
 export class CallHistory {
   readonly #clock: VirtualClock;
@@ -19,12 +20,7 @@ export class CallHistory {
   /** Runs a client's call, and records its times and result. */
   *record(client: number, input: KvInput, task: Task<KvValue>): Task<KvValue> {
     const called = this.#clock.nowMs;
-    const operation: Mutable<Operation<KvInput, KvValue>> = {
-      client,
-      input,
-      called,
-      outcome: 'unknown',
-    };
+    const operation: PendingOperation = { client, input, called, outcome: 'unknown' };
     this.#operations.push(operation);
     const value = yield* task;
     operation.returned = this.#clock.nowMs;
