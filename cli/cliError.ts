@@ -16,7 +16,7 @@ export class CliError extends Error {
   /** `line` should state what is wrong, where, and how to fix it. */
   constructor(line: string, { exitCode = 1, ...options }: CliErrorOptions = {}) {
     super(oneLine(line, messageCharsMax), options);
-    this.name = 'Refusal';
+    this.name = 'CliError';
     this.exitCode = exitCode;
   }
 }

@@ -51,7 +51,7 @@ describe('an input file', () => {
 describe('a parse error', () => {
   it('gives exit code 2, and points to the documentation of the format', () => {
     const refusal = {
-      name: 'Refusal',
+      name: 'CliError',
       exitCode: 2,
       message: 'f: bad; docs/formats.md describes the format',
     };

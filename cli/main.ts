@@ -66,7 +66,7 @@ function reportError(error: unknown): void {
 }
 
 /**
- * Returns the error as a `Refusal`, unless it is a bug in this program. Uncaught errors from a
+ * Returns the error as a `CliError`, unless it is a bug in this program. Uncaught errors from a
  * user's module are not.
  */
 function asCliError(error: unknown): CliError | undefined {

@@ -33,7 +33,7 @@ const queriesCluster =
 const expectedErrors: Readonly<Record<string, RegExp>> = {
   'raftchart recover --data ./left': /ended with 1: [^]*raftchart: nothing was changed/u,
   'raftchart mapreduce cancel 0a1b2c3d4e5f --cluster 127.0.0.1:7301':
-    /ended with 1: raftchart: there is no job 0a1b2c3d4e5f: "mapreduce status" names/u,
+    /ended with 1: raftchart: there is no job 0a1b2c3d4e5f: "mapreduce status" lists/u,
 };
 
 const blocks = documentBlocks().filter(({ language }) => language === 'sh');

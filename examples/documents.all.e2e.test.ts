@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../actors/transport/nodeFreePorts.fixture.js';
+import { freePorts } from '../cli/freePorts.js';
 import { sampleOf } from '../properties/support/sampling.js';
 import { parseHistory } from '../sim/format/historyFormat.js';
 import { parseSchedule } from '../sim/format/scheduleFormat.js';

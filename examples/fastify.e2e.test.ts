@@ -6,7 +6,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../actors/transport/nodeFreePorts.fixture.js';
+import { freePorts } from '../cli/freePorts.js';
 import { eventually, shortSleep } from '../properties/support/eventually.js';
 
 const program = fileURLToPath(new URL('fastify/main.js', import.meta.url));

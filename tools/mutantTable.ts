@@ -62,7 +62,7 @@ function introduction(verdicts: Verdicts, { seeds, runs, seconds }: SearchBudget
     the smallest schedule after shrinking. A mutant that random search misses is *pinned* by a fixed
     schedule, or left to a unit test: either no cluster-wide invariant covers it, or no fault
     exposes it. A case counts only if the same run without the mutant violates no invariant.`,
-    `Each invariant is a file in \`properties/laws\`, except two that the simulator checks itself.
+    `The invariants are in \`properties/laws\`, except two that the simulator checks itself.
     *Recovery*: a server restarts with everything that it had synced. *Readable Messages*: every
     message that a server sends can be decoded.`,
     `Mutants are text replacements in the compiled JavaScript, applied while Node loads it in a

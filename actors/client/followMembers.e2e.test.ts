@@ -1,10 +1,10 @@
 /** A TCP client follows its cluster while every server is replaced. */
 import { expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../cli/freePorts.js';
 import { fromReducer } from '../applying/fromReducer.js';
 import { bootstrapServer, createServer, joinServer, type Server } from '../server.js';
 import { memoryStore } from '../store/memoryStore.js';
 import { systemClock } from '../time/clock.js';
-import { freePorts } from '../transport/nodeFreePorts.fixture.js';
 import { tcpClientPort } from '../transport/tcp/nodeTcpClient.js';
 import { tcpTransport } from '../transport/tcp/nodeTcpTransport.js';
 import { type ClientOf, createClient } from './createClient.js';

@@ -1,9 +1,9 @@
 /** Membership changes over real sockets, in real time. */
 import { describe, it } from 'vitest';
+import { freePorts } from '../../cli/freePorts.js';
 import { eventually } from '../../testing/contracts/transportPair.js';
 import { systemRandom } from '../random.js';
 import { systemClock } from '../time/clock.js';
-import { freePorts } from '../transport/nodeFreePorts.fixture.js';
 import { tcpTransport } from '../transport/tcp/nodeTcpTransport.js';
 import {
   findsMovedPeers,

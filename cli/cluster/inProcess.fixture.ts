@@ -47,7 +47,7 @@ export async function runInProcess(...args: readonly string[]): Promise<CommandR
   return { exitCode: cliError.exitCode, stdout, stderr: `raftchart: ${cliError.message}\n` };
 }
 
-/** Returns the output of `run`, with the message of a `Refusal` as the last line. */
+/** Returns the output of `run`, with the message of a `CliError` as the last line. */
 export async function outputOf(run: () => Promise<void>): Promise<string> {
   const { lines, cliError } = await captureOutput(run);
   return `${lines.join('')}${cliError?.message ?? ''}`.trimEnd();

@@ -56,7 +56,7 @@ export interface StartOptions extends PlanOptions {
 const noticeDelayMs = 1_000;
 
 /**
- * Runs the cluster until a signal stops it. Rejects with a Refusal if it cannot start or all
+ * Runs the cluster until a signal stops it. Rejects with a CliError if it cannot start or all
  * servers are down, and leaves no process behind.
  */
 export async function startCluster(options: StartOptions): Promise<void> {
@@ -258,7 +258,7 @@ function portErrorMessage(
 
 /**
  * Derives the plan from the servers' data if the membership has ever changed, since `--servers`
- * then does not describe the cluster. Returns undefined otherwise. Rejects with a `Refusal` if the
+ * then does not describe the cluster. Returns undefined otherwise. Rejects with a `CliError` if the
  * data is damaged.
  */
 async function planFromData(options: PlanOptions): Promise<ClusterPlan | undefined> {

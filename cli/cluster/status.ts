@@ -27,7 +27,7 @@ export interface StatusOptions extends ServersOptions {
 const watchIntervalMs = 1_000;
 
 /**
- * Prints a line per server. Rejects with a Refusal if a server does not respond, except with
+ * Prints a line per server. Rejects with a CliError if a server does not respond, except with
  * `--watch`.
  */
 export async function showStatus(options: StatusOptions): Promise<void> {

@@ -2,7 +2,7 @@
 import { defaultWorkerCount } from '../../services/mapReduce/node/nodeWorkerCount.js';
 import type { MapReduceInvocation } from './mapReduceOptions.js';
 
-/** Runs a subcommand to completion. Rejects with a `Refusal`. */
+/** Runs a subcommand to completion. Rejects with a `CliError`. */
 export async function mapReduce(invocation: MapReduceInvocation): Promise<void> {
   switch (invocation.type) {
     case 'run':

@@ -9,7 +9,7 @@ import { readTokenFile, tlsPathsOf } from '../cluster/securityOptions.js';
 import { addressText } from '../optionValues.js';
 import type { JobClusterOptions } from './mapReduceOptions.js';
 
-/** Converts the options to connection options. Throws a `Refusal` if the token is unreadable. */
+/** Converts the options to connection options. Throws a `CliError` if the token is unreadable. */
 export function connectionOptionsOf(options: JobClusterOptions): Entrance {
   return {
     servers: options.cluster.map(addressText),
@@ -20,7 +20,7 @@ export function connectionOptionsOf(options: JobClusterOptions): Entrance {
   };
 }
 
-/** Creates a client that connects on its first request. Throws a `Refusal` for invalid options. */
+/** Creates a client that connects on its first request. Throws a `CliError` for invalid options. */
 export function mapReduceClient(options: JobClusterOptions): JobsConnection {
   const connectionOptions = connectionOptionsOf(options);
   try {

@@ -10,7 +10,7 @@ import { jobProgressLines, skippedLine } from './mapReduceProgress.js';
 
 type JobsInvocation = Extract<MapReduceInvocation, { type: 'status' | 'cancel' }>;
 
-/** Runs the subcommand and prints the result. Rejects with a `Refusal`. */
+/** Runs the subcommand and prints the result. Rejects with a `CliError`. */
 export async function mapReduceJobs(invocation: JobsInvocation): Promise<void> {
   const connection = mapReduceClient(invocation.options);
   try {

@@ -29,7 +29,7 @@ import {
   skippedLine,
 } from './mapReduceProgress.js';
 
-/** Runs the job, and prints its progress and a summary. Rejects with a `Refusal`. */
+/** Runs the job, and prints its progress and a summary. Rejects with a `CliError`. */
 export async function mapReduceRun(
   files: readonly string[],
   options: MapReduceRunOptions,
@@ -122,7 +122,7 @@ function printResult(
 
 const expectedErrors = [AppRefused, JobRefused, JobFailed, JobCancelled, WorkersFailed, RaftError];
 
-/** Turns expected errors into a one-line `Refusal`. Any other error is a bug and is rethrown. */
+/** Turns expected errors into a one-line `CliError`. Any other error is a bug and is rethrown. */
 function reportError(error: unknown): never {
   if (expectedErrors.some((kind) => error instanceof kind)) throwAsCliError(error);
   throw error;

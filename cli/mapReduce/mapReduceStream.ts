@@ -16,7 +16,7 @@ import type { StreamOptions } from './mapReduceOptions.js';
 /** The exit code that a shell reports for SIGPIPE. */
 const brokenPipeExitCode = 128 + 13;
 
-/** Filters standard input to standard output. Rejects with a `Refusal`. */
+/** Filters standard input to standard output. Rejects with a `CliError`. */
 export async function mapReduceStream(
   type: 'map' | 'reduce',
   { app: name, set, separator, encoding }: StreamOptions,

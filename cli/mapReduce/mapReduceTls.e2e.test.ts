@@ -2,7 +2,6 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
 import { createAuthority } from '../../actors/transport/tcp/nodeTlsCertificates.fixture.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { wordCount } from '../../services/mapReduce/apps/wordCount.js';
@@ -10,6 +9,7 @@ import { exampleNames, writeExampleTexts } from '../../services/mapReduce/exampl
 import { readOutputs } from '../../services/mapReduce/outputs.fixture.js';
 import { runSequentially } from '../../services/mapReduce/sequential.fixture.js';
 import { TempWorkspace } from '../commandRun.fixture.js';
+import { freePorts } from '../freePorts.js';
 
 const workplace = new TempWorkspace();
 const { folder } = workplace;

@@ -86,7 +86,7 @@ const exitCodes: Readonly<Record<Verdict['verdict'], number>> = {
   undecided: verdictCodes.undecided,
 };
 
-/** Checks `file` (`-` for stdin) and sets the exit code. Rejects with a `Refusal` if invalid. */
+/** Checks `file` (`-` for stdin) and sets the exit code. Rejects with a `CliError` if invalid. */
 export async function check(file: string, options: CheckOptions): Promise<void> {
   const { model, states = defaultLimits.states } = options;
   const text = inputText(file, historyBytesMax);

@@ -72,7 +72,7 @@ export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly json?: boolean;
 }
 
-/** Prints the result; exit code 1 for a violation. Rejects with a `Refusal` for a bad prefix. */
+/** Prints the result; exit code 1 for a violation. Rejects with a `CliError` for a bad prefix. */
 export async function explore(options: ExploreOptions): Promise<void> {
   const exploration = runExploration(options);
   if (options.json === true) console.log(JSON.stringify(explorationDocument(exploration)));

@@ -20,7 +20,7 @@ export interface MergeOptions {
   readonly json?: boolean;
 }
 
-/** Prints the combined result as `simulate` would. Rejects with a `Refusal` for invalid input. */
+/** Prints the combined result as `simulate` would. Rejects with a `CliError` for invalid input. */
 export async function merge(files: readonly string[], { json }: MergeOptions): Promise<void> {
   const results = files.map((file) => {
     const text = inputText(file);
@@ -41,7 +41,9 @@ export async function merge(files: readonly string[], { json }: MergeOptions): P
     : verdictCodes.broken;
 }
 
-/** Returns the whole campaign's scope. Throws a `Refusal` unless each shard occurs exactly once. */
+/**
+ * Returns the whole campaign's scope. Throws a `CliError` unless each shard occurs exactly once.
+ */
 function combinedScope(files: readonly string[], shards: readonly CampaignResult[]): CampaignScope {
   const [first] = shards;
   const { of } = first!.scope.shard;

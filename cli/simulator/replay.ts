@@ -57,7 +57,7 @@ export interface PageFilesOptions {
 
 /**
  * Runs a case and writes the requested files. `command` is the replay command that the page shows.
- * @throws Refusal if a file cannot be written, or `futures` is set without `html`
+ * @throws CliError if a file cannot be written, or `futures` is set without `html`
  */
 export async function writePageFiles(
   testCase: Case,

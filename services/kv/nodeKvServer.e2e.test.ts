@@ -5,7 +5,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../../actors/transport/nodeFreePorts.fixture.js';
+import { freePorts } from '../../cli/freePorts.js';
 import { eventually } from '../../properties/support/eventually.js';
 import { foundKvServer, groupFolder } from './nodeKvFolder.js';
 import { type KvServer, kvServer } from './nodeKvServer.js';

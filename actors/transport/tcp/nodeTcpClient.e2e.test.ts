@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { freePorts } from '../../../cli/freePorts.js';
 import {
   awaitConnection,
   closeTransport,
@@ -7,7 +8,6 @@ import {
   openTransport,
   sessionlessRequest,
 } from '../../../testing/contracts/transportPair.js';
-import { freePorts } from '../nodeFreePorts.fixture.js';
 import { certificateName } from '../peerIdentity.js';
 import type { ForwardAnswer, Forwarded, Transport } from '../transport.js';
 import { type TcpClientOptions, type TcpClientPort, tcpClientPort } from './nodeTcpClient.js';

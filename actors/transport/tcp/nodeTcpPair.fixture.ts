@@ -1,8 +1,8 @@
 /** Helpers for TCP transport tests: a pair of transports on free ports. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
+import { freePorts } from '../../../cli/freePorts.js';
 import { closeTransport, type TransportPair } from '../../../testing/contracts/transportPair.js';
-import { freePorts } from '../nodeFreePorts.fixture.js';
 import type { Transport, TransportNotice, TransportOptions } from '../transport.js';
 import type { TcpOptions } from './nodeTcpLimits.js';
 import { tcpTransport } from './nodeTcpTransport.js';

@@ -6,7 +6,9 @@ import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { waitFor } from '../../../cli/polling.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { spawnRaftchart } from '../../harness/processes.js';
-import { initialMemberCount } from './memberRounds.js';
+
+/** Number of members before the first step and after each cycle. */
+export const initialMemberCount = 3;
 
 /** Timeout for a new server to listen, and for a removed one to exit. */
 const processTimeoutMs = 60_000;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { initialMemberCount } from './changingCluster.js';
 import {
-  initialMemberCount,
   type MemberRound,
   memberArgs,
   memberLine,

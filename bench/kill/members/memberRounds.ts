@@ -12,9 +12,6 @@ export interface MemberStep {
 
 type StepKind = 'replace' | 'remove' | 'add';
 
-/** Number of members before the first step and after each cycle. */
-export const initialMemberCount = 3;
-
 /** Replaces three members one by one, then goes through 1, 3, 5 and 3 members. */
 const cycle: readonly StepKind[] = [
   ...(['replace', 'replace', 'replace'] as const),

@@ -16,7 +16,7 @@ export interface GroupOptions extends ServersOptions {
 }
 
 /**
- * Returns the group names, or `[undefined]` for an unsharded cluster. Rejects with a `Refusal` if
+ * Returns the group names, or `[undefined]` for an unsharded cluster. Rejects with a `CliError` if
  * no server responds.
  */
 export async function selectGroups(

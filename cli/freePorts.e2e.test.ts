@@ -1,7 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { createServer, type Server } from 'node:net';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { freeBasePort, freePorts } from './nodeFreePorts.fixture.js';
+import { freeBasePort, freePorts } from './freePorts.js';
 
 afterEach(() => void vi.restoreAllMocks());
 
