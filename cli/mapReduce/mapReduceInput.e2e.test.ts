@@ -15,6 +15,7 @@ beforeAll(() => {
   writeFileSync(inFolder('utf16.txt'), `\ufeff${text}`, 'utf16le');
   writeFileSync(inFolder('packed.gz'), gzipSync(text));
   writeFileSync(inFolder('latin1.txt'), text, 'latin1');
+  writeFileSync(inFolder('mac.txt'), text.replaceAll('\n', '\r'));
   mkdirSync(inFolder('many'));
   for (let index = 0; index < 150; index++) {
     writeFileSync(inFolder(`many/f${index}`), index === 7 ? 'x\nbad\ny\n' : `${index % 3}\n`);
@@ -38,6 +39,7 @@ describe('a job', () => {
     ['a byte-order mark', 'marked.txt'],
     ['UTF-16', 'utf16.txt'],
     ['gzip', 'packed.gz'],
+    ['CR line ends', 'mac.txt'],
     ['an explicit encoding', '--encoding latin1 latin1.txt'],
     ['standard input', '- < marked.txt'],
   ])('reads %s', async (_, input) => {
@@ -76,6 +78,7 @@ describe('a mapper', () => {
     ['marked.txt', ''],
     ['utf16.txt', ''],
     ['packed.gz', ''],
+    ['mac.txt', ''],
     ['latin1.txt', '--encoding latin1'],
   ])('reads %s', async (input, args) => {
     const run = workplace.runLine(line(`map --app sort ${args} < ${input}`), {});

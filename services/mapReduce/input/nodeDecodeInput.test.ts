@@ -1,4 +1,5 @@
-import { gzipSync } from 'node:zlib';
+import zlib, { gzipSync } from 'node:zlib';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toPlainUtf8 } from './nodeDecodeInput.js';
 
@@ -13,6 +14,15 @@ async function textOf(bytes: Uint8Array, chunkBytes: number, encoding?: string):
   return Buffer.concat(parts).toString();
 }
 
+const join = (...parts: readonly (Uint8Array | string)[]) =>
+  Buffer.concat(
+    parts.map((part) => (typeof part === 'string' ? Buffer.from(part, 'latin1') : part)),
+  );
+const littleEndian = (text: string) => Buffer.from(text, 'utf16le');
+const utf32 = (text: string) =>
+  Buffer.from(Uint32Array.from(text, (character) => character.codePointAt(0)!).buffer);
+const tar = join('a.txt'.padEnd(257, '\0'), 'ustar\x0000'.padEnd(255, '\0'), 'a b\n');
+const longLine = 'x'.repeat(40_000);
 const utf16 = Buffer.from('\ufeffä b\n', 'utf16le');
 
 describe('input as bytes of UTF-8', () => {
@@ -26,6 +36,17 @@ describe('input as bytes of UTF-8', () => {
     ['compressed UTF-16', gzipSync(utf16), 'ä b\n'],
     ['an explicit encoding', Buffer.from('ä b\n', 'latin1'), 'ä b\n', 'latin1'],
     ['a byte-order mark that overrides the explicit encoding', utf16, 'ä b\n', 'latin1'],
+    ['UTF-16 without a mark, by name', littleEndian('ä b\n'), 'ä b\n', 'utf-16le'],
+    ['gzip in gzip', gzipSync(gzipSync('a')), 'a'],
+    ['gzip with null padding', join(gzipSync('a'), '\0\0\0\0'), 'a'],
+    ['CR line ends', Buffer.from('ä\r\rb\rc\r\nd\r'), 'ä\n\nb\nc\nd\n'],
+    ['CR line ends in compressed UTF-16', gzipSync(littleEndian('\ufeffa\rb\r')), 'a\nb\n'],
+    ['CR line ends after a long line', join(longLine, '\rb'), `${longLine}\nb`],
+    ['a CR inside a line', join('a\rb\nc\r\n'), 'a\rb\nc\r\n'],
+    ['a stray null byte', join('one\0two\nthree\n'), 'one\0two\nthree\n'],
+    ['a run of null bytes', join('a\n\0\0\0\0\0\0b\n'), 'a\n\0\0\0\0\0\0b\n'],
+    ['many null bytes in explicit UTF-8', join('a\0b\0'), 'a\0b\0', 'utf8'],
+    ['text that resembles a signature', join('PAR1 BZh9 ORC\n'), 'PAR1 BZh9 ORC\n'],
   ])('is read from %s', async (_, bytes, text, encoding) => {
     for (const chunkBytes of [1, 3, 1_000]) {
       expect(await textOf(bytes, chunkBytes, encoding)).toBe(text);
@@ -39,5 +60,93 @@ describe('input as bytes of UTF-8', () => {
     await expect(textOf(Buffer.from([0x81]), 1_000, 'shift_jis')).rejects.toThrow(
       'f is not valid shift',
     );
+  });
+});
+
+describe('unsupported input', () => {
+  it.each<[string, Uint8Array, string?]>([
+    ['iconv -f UTF-32 ', utf32('\ufeffa b\n')],
+    ['iconv -f UTF-32 ', utf32('\ufeffa b\n').swap32()],
+    ['iconv -f UTF-32LE', utf32('a 😀\n')],
+    ['iconv -f UTF-32BE', utf32('a b\n').swap32()],
+    ['--encoding utf-16le', littleEndian('a b')],
+    ['--encoding utf-16le', littleEndian('привет мир')],
+    ['--encoding utf-16le', littleEndian('あいうえお\n')],
+    ['--encoding utf-16le', littleEndian('a b\n'), 'latin1'],
+    ['--encoding utf-16be', littleEndian('a b\n').swap16()],
+    ['--encoding utf-16be', littleEndian('a b\n').swap16(), 'utf-16le'],
+    ['looks like UTF-8', join('a b\n'), 'utf-16le'],
+    ['tar archive', tar],
+    ['zip archive', join('PK\x03\x04')],
+    ['7z archive', join("7z\xbc\xaf'\x1c")],
+    ['bzip2', join('BZh91AY&SY'), 'latin1'],
+    ['xz', join('\xfd7zXZ\0')],
+    ['lz4', join('\x04"M\x18')],
+    ['Parquet', join('PAR1\x15\x04')],
+  ])('is refused with "%s", also inside gzip', async (message, bytes, encoding) => {
+    await expect(textOf(bytes, 3, encoding)).rejects.toThrow(message);
+    await expect(textOf(gzipSync(bytes), 1_000, encoding)).rejects.toThrow(message);
+  });
+});
+
+const { zstdCompressSync } = zlib as { zstdCompressSync?: (text: Uint8Array | string) => Buffer };
+
+describe.each([
+  ['gzip', gzipSync],
+  ['zstd', zstdCompressSync],
+] as const)('%s input', (format, compressOrNone) => {
+  const test = it.skipIf(compressOrNone === undefined);
+  const compress = (text: string): Buffer => compressOrNone!(text);
+  const error = `f is not valid ${format}`;
+
+  test('is read to its last part, wherever the chunks end', async () => {
+    // Multiples of 16 KiB fill the decompressor's output buffer exactly.
+    const length = fc.constantFrom(0, 1, 300, 16_384, 65_536, 300_000);
+    const text = fc.tuple(fc.constantFrom('a', 'a few words\n'), length);
+    const parts = fc.array(
+      text.map(([unit, size]) => ''.padEnd(size, unit)),
+      { minLength: 1, maxLength: 4 },
+    );
+    await fc.assert(
+      fc.asyncProperty(parts, fc.constantFrom(1, 7, 65_536), async (texts, chunkBytes) => {
+        const read = await textOf(Buffer.concat(texts.map(compress)), chunkBytes);
+        return read === texts.join('');
+      }),
+      { seed: 1, numRuns: 40 },
+    );
+  });
+
+  test('fails wherever it is truncated', async () => {
+    const first = compress('one\n');
+    const bytes = join(first, compress('two\n'));
+    for (let length = 4; length < bytes.length; length++) {
+      if (length === first.length) continue;
+      await expect(textOf(bytes.subarray(0, length), 1_000)).rejects.toThrow(error);
+    }
+  });
+
+  test('fails if other data follows', async () => {
+    for (const part of [compress('one\n'), compress(longLine.repeat(4))]) {
+      for (const rest of ['x', 'garbage\n', '\0x', join('\0', part), join('\0'.repeat(9), part)]) {
+        for (const chunkBytes of [1, part.length, 1_000]) {
+          await expect(textOf(join(part, rest), chunkBytes)).rejects.toThrow(error);
+        }
+      }
+    }
+  });
+});
+
+describe('a skippable zstd frame', () => {
+  const skippable = join('P*M\x18\x02\0\0\0hi');
+
+  it.runIf(zstdCompressSync)('is ignored at the start, in the middle and at the end', async () => {
+    const [a, b] = [zstdCompressSync!('a'), zstdCompressSync!('b')];
+    const bytes = join(skippable, a, '_*M\x18\0\0\0\0', b, skippable);
+    for (const chunkBytes of [1, 5, 1_000]) expect(await textOf(bytes, chunkBytes)).toBe('ab');
+    await expect(textOf(bytes.subarray(0, -1), 1_000)).rejects.toThrow('unexpected end of file');
+  });
+
+  it.skipIf(zstdCompressSync)('is refused by a Node without zstd', async () => {
+    await expect(textOf(skippable, 1_000)).rejects.toThrow('cannot read zstd: unpack it first');
   });
 });

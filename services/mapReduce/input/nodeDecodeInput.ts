@@ -1,64 +1,53 @@
 /**
- * Converts input to plain UTF-8. Compression and UTF-16 are detected from the first bytes; other
- * encodings must be given by name.
+ * Converts input to plain UTF-8 with line feeds. Compression, byte-order marks and CR line ends are
+ * detected from the first bytes; other encodings must be given by name.
  */
-import { pipeline, type Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
-import zlib from 'node:zlib';
-import { type BomEncoding, bomEncoding } from '../../../actors/textEncoding.js';
+import { type Bytes, decompress } from './nodeDecompress.js';
+import {
+  detectCompression,
+  detectEncoding,
+  hasCrLineEnds,
+  headBytes,
+  headLength,
+  type InputDescription,
+} from './nodeInputFormat.js';
 
-type Bytes = AsyncIterable<Uint8Array>;
-
-/** The number of leading bytes needed to detect the format. */
-export const magicBytes = 4;
-
-/** The supported compression formats and their magic numbers. */
-const compressions = [
-  { name: 'gzip', sign: [0x1f, 0x8b], unpack: () => zlib.createGunzip() },
-  { name: 'zstd', sign: [0x28, 0xb5, 0x2f, 0xfd], unpack: createZstd },
-] as const;
-
-/** Requires Node 22.15 or later. */
-function createZstd(): zlib.Gunzip {
-  const { createZstdDecompress } = zlib as { createZstdDecompress?: () => zlib.Gunzip };
-  if (createZstdDecompress !== undefined) return createZstdDecompress();
-  throw new Error(`Node ${process.version} cannot read zstd: unpack it first, with unzstd`);
-}
-
-/** Detects compression or a non-UTF-8 byte-order mark. Returns undefined for plain input. */
-export function detectFormat(first: Uint8Array): string | undefined {
-  const compression = compressions.find(({ sign }) =>
-    sign.every((byte, index) => first[index] === byte),
-  );
-  return compression?.name ?? nonUtf8Encoding(first);
-}
-
-function nonUtf8Encoding(first: Uint8Array): BomEncoding | undefined {
-  const marked = bomEncoding(first);
-  return marked === 'utf-8' ? undefined : marked;
-}
-
-/** Yields the input as UTF-8. Rejects, naming the input, if it is corrupt or wrongly encoded. */
+/**
+ * Yields the input as UTF-8. Rejects, naming the input, if it is corrupt or wrongly encoded, and
+ * with `JobRefused` if its format is not supported.
+ */
 export async function* toPlainUtf8(
   input: Bytes,
-  { name, encoding }: { readonly name: string; readonly encoding?: string | undefined },
+  description: InputDescription,
 ): AsyncGenerator<Uint8Array> {
-  const { first, all } = await peek(input);
-  const compression = compressions.find((candidate) => candidate.name === detectFormat(first));
-  if (compression !== undefined) {
-    const decompressed = pipeline(all, compression.unpack(), () => {}) as unknown as Readable;
-    try {
-      yield* toPlainUtf8(decompressed, { name, encoding });
-    } catch (cause) {
-      const { code, message } = cause as NodeJS.ErrnoException;
-      if (code === undefined || !/^(?:Z|ERR_Z)/u.test(code)) throw cause;
-      throw new Error(`${name} is not valid ${compression.name}: ${message}`, { cause });
+  const { name } = description;
+  yield* withHead(input, (head, all) => {
+    const compression = detectCompression(head);
+    if (compression !== undefined) {
+      return toPlainUtf8(decompress(all, compression, name), description);
     }
-    return;
+    const encoding = detectEncoding(head, description);
+    if (encoding === 'utf-8') return withLineFeeds(head, all);
+    return withHead(transcode(all, encoding, name), withLineFeeds);
+  });
+}
+
+function withLineFeeds(head: Buffer, all: Bytes): Bytes {
+  return hasCrLineEnds(head) ? replaceCarriageReturns(all) : all;
+}
+
+/** Replaces CR and CRLF with LF. */
+async function* replaceCarriageReturns(input: Bytes): AsyncGenerator<Uint8Array> {
+  let isAfterCr = false;
+  for await (const bytes of input) {
+    if (bytes.length === 0) continue;
+    // Latin-1 keeps all bytes, also those of a character that continues in the next chunk.
+    const text = Buffer.from(bytes).toString('latin1');
+    const rest = isAfterCr && text.startsWith('\n') ? text.slice(1) : text;
+    isAfterCr = text.endsWith('\r');
+    yield Buffer.from(rest.replaceAll(/\r\n?/gu, '\n'), 'latin1');
   }
-  const sourceEncoding = bomEncoding(first) ?? encoding;
-  if (sourceEncoding === undefined || sourceEncoding === 'utf-8') yield* all;
-  else yield* transcode(all, sourceEncoding, name);
 }
 
 async function* transcode(
@@ -80,18 +69,31 @@ async function* transcode(
   yield decode();
 }
 
-/** Reads the first bytes without consuming them: `all` still yields the whole input. */
-async function peek(input: Bytes): Promise<{ readonly first: Uint8Array; readonly all: Bytes }> {
+/** Reads the input's head, and yields what `convert` makes of `all`, the whole input. */
+async function* withHead(
+  input: Bytes,
+  convert: (head: Buffer, all: Bytes) => Bytes,
+): AsyncGenerator<Uint8Array> {
   const iterator = input[Symbol.asyncIterator]();
-  let first: Uint8Array = new Uint8Array();
-  while (first.length < magicBytes) {
-    const { done, value } = await iterator.next();
-    if (done === true) break;
-    first = Buffer.concat([first, value]);
-  }
+  const chunks: Uint8Array[] = [];
+  let buffered = 0;
+  const peek = async (length: number): Promise<Buffer> => {
+    while (buffered < length) {
+      const { done, value } = await iterator.next();
+      if (done === true) break;
+      chunks.push(value);
+      buffered += value.length;
+    }
+    return Buffer.concat(chunks, Math.min(length, buffered));
+  };
   async function* all(): AsyncGenerator<Uint8Array> {
-    if (first.length > 0) yield first;
+    yield* chunks.splice(0);
     yield* { [Symbol.asyncIterator]: () => iterator };
   }
-  return { first, all: all() };
+  try {
+    yield* convert(await peek(headLength(await peek(headBytes))), all());
+  } finally {
+    // Closes the input. Not awaited, because a read of a silent pipe may still be pending.
+    iterator.return?.().catch(() => {});
+  }
 }

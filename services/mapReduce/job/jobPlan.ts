@@ -20,7 +20,7 @@ export interface InputFile {
 
 /** A file that is mapped without splitting. */
 export interface InputPart extends InputFile {
-  /** The file is compressed or not UTF-8, so it can only be read from the start. */
+  /** The file is compressed, not UTF-8 or has CR line ends, so it is read from the start. */
   readonly isEncoded?: boolean | undefined;
 }
 

@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { resolveInputFiles } from './nodeInputFiles.js';
 
@@ -36,6 +37,24 @@ describe('the input of a job', () => {
     mkdirSync(path.join(folder, 'empty'));
     const empty = resolveInputFiles([path.join(folder, 'empty')], { splitBytes });
     await expect(empty).rejects.toThrow('has no files in it');
+  });
+
+  it('skips names that start with an underscore, unless they are arguments', async () => {
+    const [part, success] = [writeInput('part_0', ''), writeInput('_SUCCESS', '')];
+    writeInput('_temporary/0/part_0', '');
+    writeInput('day/_SUCCESS', '');
+    const files = await resolveInputFiles([folder, success], { splitBytes });
+    expect(files.map(({ name }) => name)).toEqual([part, success]);
+  });
+
+  it('refuses an unsupported format, also inside gzip, but not a damaged file', async () => {
+    const resolve = (name: string, bytes: Uint8Array) =>
+      resolveInputFiles([writeInput(name, bytes)], { splitBytes });
+    const zip = Buffer.from('PK\x03\x04');
+    await expect(resolve('a', zip)).rejects.toThrow('a is a zip archive: extract it');
+    await expect(resolve('b', gzipSync(zip))).rejects.toThrow('b is a zip archive: extract it');
+    await expect(resolve('c.snappy', Buffer.from([0, 0, 0, 6]))).rejects.toThrow('block codec');
+    await expect(resolve('d', gzipSync('text').subarray(0, -1))).resolves.toHaveLength(1);
   });
 
   it('makes one task of a compressed or encoded file of any size', async () => {

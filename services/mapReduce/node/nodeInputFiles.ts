@@ -1,6 +1,6 @@
 /**
  * Resolves a job's input arguments (files, folders, standard input) into the files of its plan.
- * Compressed and non-UTF-8 files are not split, and many small files are combined into fewer tasks.
+ * Files that need decoding are not split, and many small files are combined into fewer tasks.
  */
 import { randomUUID } from 'node:crypto';
 import {
@@ -20,7 +20,15 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import process from 'node:process';
 import { pipeline } from 'node:stream/promises';
-import { detectFormat, magicBytes } from '../input/nodeDecodeInput.js';
+import { toPlainUtf8 } from '../input/nodeDecodeInput.js';
+import {
+  detectCompression,
+  detectEncoding,
+  hasCrLineEnds,
+  headBytes,
+  headLength,
+  type InputDescription,
+} from '../input/nodeInputFormat.js';
 import type { InputFile, InputPart, JobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { defaultWorkerCount } from './nodeWorkerCount.js';
@@ -43,7 +51,11 @@ export async function resolveInputFiles(
   { splitBytes, encoding, signal }: InputOptions,
 ): Promise<readonly InputFile[]> {
   const parts: InputPart[] = [];
-  for (const name of names) parts.push(...(await partsOf(name, encoding, signal)));
+  for (const argument of names) {
+    for (const [name, file] of await filesOf(argument, signal)) {
+      parts.push(await partOf(name, file, encoding));
+    }
+  }
   const length = parts.reduce((sum, { name }) => sum + name.length, 0);
   if (length > namesLengthMax) {
     const remedy = `but the limit is ${namesLengthMax}: concatenate the files, or run several jobs`;
@@ -94,30 +106,31 @@ function combinedName({ name }: InputPart, others: number): string {
   return `${name} and ${others} more file${others === 1 ? '' : 's'}`;
 }
 
-/** Resolves one argument: a file, a pipe, or all non-hidden files in a folder. */
-async function partsOf(
+/** Resolves one argument (a file, a pipe or a folder) to the names and paths of its files. */
+async function filesOf(
   name: string,
-  encoding: string | undefined,
   signal: AbortSignal | undefined,
-): Promise<InputPart[]> {
-  if (name === '-') return [partOf(name, await spoolToFile(name, process.stdin, signal), encoding)];
+): Promise<(readonly [name: string, path: string])[]> {
+  if (name === '-') return [[name, await spoolToFile(name, process.stdin, signal)]];
   const stats = statsOf(name);
-  if (stats.isFile()) return [partOf(name, name, encoding)];
-  if (stats.isFIFO()) {
-    return [partOf(name, await spoolToFile(name, createReadStream(name), signal), encoding)];
-  }
+  if (stats.isFile()) return [[name, name]];
+  if (stats.isFIFO()) return [[name, await spoolToFile(name, createReadStream(name), signal)]];
   if (!stats.isDirectory()) {
     throw new JobRefused(`the input ${name} is neither a file nor a folder`);
   }
   const files = filesIn(name);
-  if (files.length === 0) throw new JobRefused(`the input ${name} has no files in it`);
-  return files.map((file) => partOf(file, file, encoding));
+  if (files.length === 0) {
+    const note = 'names that start with . or _ are skipped';
+    throw new JobRefused(`the input ${name} has no files in it (${note})`);
+  }
+  return files.map((file) => [file, file]);
 }
 
+/** Like Hadoop, skips hidden names and those such as `_SUCCESS` and `_temporary`. */
 function filesIn(folder: string): string[] {
   const entries = readOrReject(folder, () => readdirSync(folder)).sort();
   return entries.flatMap((entry) => {
-    if (entry.startsWith('.')) return [];
+    if (/^[._]/u.test(entry)) return [];
     const name = path.join(folder, entry);
     const stats = statsOf(name);
     if (stats.isDirectory()) return filesIn(name);
@@ -132,12 +145,19 @@ function statsOf(name: string): Stats {
   });
 }
 
-/** Describes a file, detecting compression and encoding from its first bytes. */
-function partOf(name: string, file: string, encoding: string | undefined): InputPart {
+/** Describes a file. Rejects with {@link JobRefused} if its format is not supported. */
+async function partOf(
+  name: string,
+  file: string,
+  encoding: string | undefined,
+): Promise<InputPart> {
   const bytes = statsOf(file).size;
-  const hasExplicitEncoding = encoding !== undefined && !/^utf-?8$/iu.test(encoding);
+  const head = readOrReject(name, () => readHead(file));
+  const description = { name: `the input ${name}`, encoding };
+  const isCompressed = detectCompression(head) !== undefined;
+  if (isCompressed) await assertSupportedContents(file, description);
   const isEncoded =
-    hasExplicitEncoding || readOrReject(name, () => detectFormat(firstBytes(file))) !== undefined;
+    isCompressed || detectEncoding(head, description) !== 'utf-8' || hasCrLineEnds(head);
   return {
     name,
     bytes,
@@ -146,11 +166,28 @@ function partOf(name: string, file: string, encoding: string | undefined): Input
   };
 }
 
-function firstBytes(file: string): Uint8Array {
-  const descriptor = openSync(file, 'r');
+/** Rejects a compressed file whose contents have an unsupported format, such as tar. */
+async function assertSupportedContents(file: string, description: InputDescription): Promise<void> {
+  const contents = toPlainUtf8(createReadStream(file), description);
   try {
-    const bytes = new Uint8Array(magicBytes);
-    return bytes.subarray(0, readSync(descriptor, bytes));
+    await contents.next();
+    await contents.return(undefined);
+  } catch (error) {
+    // Damage is left to the map task, so that the job can skip the file.
+    if (error instanceof JobRefused) throw error;
+  }
+}
+
+function readHead(file: string): Buffer {
+  const descriptor = openSync(file, 'r');
+  const read = (length: number): Buffer => {
+    const bytes = Buffer.allocUnsafe(length);
+    return bytes.subarray(0, readSync(descriptor, bytes, 0, length, 0));
+  };
+  try {
+    const first = read(headBytes);
+    const length = headLength(first);
+    return length === headBytes ? first : read(length);
   } finally {
     closeSync(descriptor);
   }

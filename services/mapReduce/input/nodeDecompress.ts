@@ -1,0 +1,133 @@
+/**
+ * Decompresses gzip and zstd, and fails unless the whole input was used.
+ *
+ * Node's decompressors can end early without an error. That of gzip stops at a null byte after a
+ * member. That of zstd ignores trailing garbage, and on Node 22 also a truncation and all frames
+ * after the first in a chunk. So this module checks that every chunk is consumed, and follows the
+ * structure of zstd frames itself.
+ */
+import zlib from 'node:zlib';
+import { type Compression, zstdFrameType } from './nodeInputFormat.js';
+
+export type Bytes = AsyncIterable<Uint8Array>;
+
+/** Damage that the decompressor itself does not report. */
+class CorruptInput extends Error {}
+
+/** Yields the contents of all members or frames. Rejects, naming the input, if it is corrupt. */
+export async function* decompress(
+  input: Bytes,
+  compression: Compression,
+  name: string,
+): AsyncGenerator<Uint8Array> {
+  const stream = compression === 'gzip' ? zlib.createGunzip() : createZstd(name);
+  const feeding = feed(compression === 'gzip' ? input : splitAtZstdFrames(input), stream);
+  feeding.catch((error: Error) => stream.destroy(error));
+  try {
+    yield* stream;
+    await feeding;
+  } catch (cause) {
+    const { code = '', message } = cause as NodeJS.ErrnoException;
+    if (!(cause instanceof CorruptInput || /^(?:Z|ERR_Z)/u.test(code))) throw cause;
+    throw new Error(`${name} is not valid ${compression}: ${message}`, { cause });
+  }
+}
+
+/** Requires Node 22.15 or later. */
+function createZstd(name: string): zlib.Gunzip {
+  const { createZstdDecompress } = zlib as { createZstdDecompress?: () => zlib.Gunzip };
+  if (createZstdDecompress !== undefined) return createZstdDecompress();
+  const remedy = 'unpack it first, with unzstd';
+  throw new Error(`${name} is compressed, and Node ${process.version} cannot read zstd: ${remedy}`);
+}
+
+/** Writes the input to a decompressor. If that stops early, only null padding may remain. */
+async function feed(input: Bytes, stream: zlib.Gunzip): Promise<void> {
+  let offset = 0;
+  for await (const chunk of input) {
+    if (stream.destroyed && !stream.readableEnded) return;
+    if (stream.bytesWritten === offset) await write(stream, chunk);
+    const unused = chunk.subarray(Math.max(0, stream.bytesWritten - offset));
+    if (unused.some((byte) => byte !== 0)) throw unexpectedData(stream.bytesWritten);
+    offset += chunk.length;
+  }
+  stream.end();
+}
+
+/** Resolves when the stream has processed the chunk or is closed. The reader gets its errors. */
+function write(stream: zlib.Gunzip, chunk: Uint8Array): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      stream.off('close', done);
+      resolve();
+    };
+    stream.on('close', done).write(chunk, done);
+  });
+}
+
+function unexpectedData(offset: number): CorruptInput {
+  return new CorruptInput(`unexpected data after byte ${offset}`);
+}
+
+/** A part of a zstd frame. */
+interface Field {
+  readonly length: number;
+  /** Whether the parser needs the field's value, a little-endian integer. */
+  readonly isNumber?: boolean;
+}
+
+/** Yields the fields of one frame (RFC 8878 §3.1), and receives their values. */
+function* zstdFields(offset: number): Generator<Field, void, number> {
+  const type = zstdFrameType(yield { length: 4, isNumber: true });
+  if (type === undefined) throw unexpectedData(offset);
+  if (type === 'skippable') {
+    yield { length: yield { length: 4, isNumber: true } };
+    return;
+  }
+  const descriptor = yield { length: 1, isNumber: true };
+  const isSingleSegment = (descriptor & 0x20) !== 0;
+  const windowBytes = isSingleSegment ? 0 : 1;
+  const dictionaryIdBytes = [0, 1, 2, 4][descriptor & 3]!;
+  const contentSizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][descriptor >> 6]!;
+  yield { length: windowBytes + dictionaryIdBytes + contentSizeBytes };
+  for (let isLast = false; !isLast; ) {
+    const header = yield { length: 3, isNumber: true };
+    const isRunLength = ((header >> 1) & 3) === 1;
+    isLast = (header & 1) === 1;
+    yield { length: isRunLength ? 1 : header >> 3 };
+  }
+  const hasChecksum = (descriptor & 4) !== 0;
+  if (hasChecksum) yield { length: 4 };
+}
+
+/** Cuts the chunks at the ends of frames. Rejects unless the input consists of whole frames. */
+async function* splitAtZstdFrames(input: Bytes): AsyncGenerator<Uint8Array> {
+  let [offset, frameOffset] = [0, 0];
+  let frame = zstdFields(0);
+  let field = frame.next().value!;
+  let [fieldBytes, value] = [0, 0];
+  for await (const chunk of input) {
+    let from = 0;
+    for (let to = 0; to < chunk.length || fieldBytes === field.length; ) {
+      if (fieldBytes < field.length) {
+        const count = field.isNumber ? 1 : Math.min(field.length - fieldBytes, chunk.length - to);
+        if (field.isNumber) value += chunk[to]! * 256 ** fieldBytes;
+        fieldBytes += count;
+        to += count;
+        continue;
+      }
+      const next = frame.next(value);
+      if (next.done === true) {
+        yield chunk.subarray(from, to);
+        from = to;
+        frameOffset = offset + to;
+        frame = zstdFields(frameOffset);
+      }
+      field = next.value ?? frame.next().value!;
+      [fieldBytes, value] = [0, 0];
+    }
+    if (from < chunk.length) yield chunk.subarray(from);
+    offset += chunk.length;
+  }
+  if (offset > frameOffset) throw new CorruptInput('unexpected end of file');
+}

@@ -1,0 +1,160 @@
+/**
+ * Detects the format of an input from its first bytes, the head. A format that cannot be read is
+ * rejected by name, because much binary data would otherwise pass for text.
+ */
+import { isUtf8 } from 'node:buffer';
+import { TextDecoder } from 'node:util';
+import { bomEncoding } from '../../../actors/textEncoding.js';
+import { JobRefused } from '../job/jobRefused.js';
+
+/** The usual length of the head, in bytes. */
+export const headBytes = 16 * 1024;
+const longHeadBytes = 1024 * 1024;
+/** All signatures lie within this many bytes. */
+const signatureBytes = 512;
+
+export interface InputDescription {
+  /** The input's name, for error messages. */
+  readonly name: string;
+  /** The encoding of text without a byte-order mark. Default: UTF-8. */
+  readonly encoding?: string | undefined;
+}
+
+export type Compression = 'gzip' | 'zstd';
+
+const unpackWith = (command: string): string => `unpack it first, with ${command}`;
+const extractWith = (command: string): string =>
+  `extract it first, with ${command}, and use its files as the input`;
+const exportAsText = 'export its contents as text first';
+
+/** Each signature is matched against the first bytes, read as Latin-1. */
+// oxlint-disable no-control-regex
+const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy: string])[] = [
+  // The first header has a padded name, a mode and a checksum, also in tar files without "ustar".
+  [
+    'a tar archive',
+    /^(?:.{257}ustar(?:\0| {2}\0)|.{99}\0[0-7 ]{6}.{42}[0-7 ]{6}\0)/su,
+    extractWith('tar -xf'),
+  ],
+  ['a zip archive', /^PK(?:\x03\x04|\x05\x06|\x07\x08)/u, extractWith('unzip')],
+  ['a 7z archive', /^7z\xbc\xaf\x27\x1c/u, extractWith('7z x')],
+  ['a RAR archive', /^Rar!\x1a\x07/u, extractWith('unrar x')],
+  ['a cpio archive', /^07070(?:[12][\dA-Fa-f]{104}|7[0-7]{70})[^\0\n]+\0/u, extractWith('cpio -i')],
+  ['an ar archive', /^!<arch>\n/u, extractWith('ar x')],
+  ['compressed with bzip2', /^BZh[1-9](?:1AY&SY|\x17rE8P\x90)/u, unpackWith('bunzip2')],
+  ['compressed with xz', /^\xfd7zXZ\0/u, unpackWith('unxz')],
+  ['compressed with lzma', /^\]\0\0.{2}(?:\xff{8}|.{5}\0{3})\0/su, unpackWith('unlzma')],
+  ['compressed with lzip', /^LZIP\x01/u, unpackWith('lzip -d')],
+  ['compressed with lz4', /^(?:\x04"M|\x02!L)\x18/u, unpackWith('unlz4')],
+  ['compressed with lzop', /^\x89LZO\0/u, unpackWith('lzop -d')],
+  ['compressed with compress (.Z)', /^\x1f\x9d/u, unpackWith('uncompress')],
+  ['compressed with Snappy', /^(?:\xff\x06\0\0sNaPpY|\x82SNAPPY\0)/u, unpackWith('snzip -d')],
+  ['compressed with zlib', /^x\x9c/u, unpackWith('pigz -dz')],
+  ['a Parquet file', /^PAR1\x15/u, exportAsText],
+  ['an ORC file', /^ORC[^\0]{0,8}\0/u, exportAsText],
+  ['an Avro file', /^Obj\x01.*avro\./su, exportAsText],
+  ['an Arrow file', /^ARROW1\0\0/u, exportAsText],
+  ['a Hadoop SequenceFile', /^SEQ[\x04-\x06]/u, unpackWith('hadoop fs -text')],
+  ['an SQLite database', /^SQLite format 3\0/u, exportAsText],
+  ['an Office document', /^\xd0\xcf\x11\xe0/u, exportAsText],
+  ['a PDF document', /^%PDF-\d\.\d/u, exportAsText],
+];
+// oxlint-enable no-control-regex
+
+/** Hadoop's block codecs have no signature. They start with a big-endian length. */
+const hadoopBlockExtension = /\.(?:snappy|lz4|lzo_deflate)$/u;
+
+/** The length of the head, given its first {@link headBytes}. A long first line extends it. */
+export function headLength(first: Buffer): number {
+  const start = first.subarray(0, headBytes);
+  const isLongLine = start.length === headBytes && !start.includes('\n') && !start.includes('\r');
+  return isLongLine ? longHeadBytes : headBytes;
+}
+
+export function detectCompression(head: Buffer): Compression | undefined {
+  if (head[0] === 0x1f && head[1] === 0x8b) return 'gzip';
+  return head.length >= 4 && zstdFrameType(head.readUInt32LE()) !== undefined ? 'zstd' : undefined;
+}
+
+/** The type of the zstd frame with this magic number (RFC 8878 §3.1), if there is one. */
+export function zstdFrameType(magic: number): 'data' | 'skippable' | undefined {
+  if (magic === 0xfd2fb528) return 'data';
+  return magic >>> 4 === 0x184d2a5 ? 'skippable' : undefined;
+}
+
+/**
+ * Returns the encoding of uncompressed input, as a `TextDecoder` name. Throws {@link JobRefused} if
+ * the input is not text, or evidently has another encoding.
+ */
+export function detectEncoding(head: Buffer, { name, encoding }: InputDescription): string {
+  const refuse = (problem: string, remedy: string): never => {
+    throw new JobRefused(`${name} ${problem}: ${remedy}`);
+  };
+  const start = head.toString('latin1', 0, signatureBytes);
+  for (const [what, sign, remedy] of unsupportedFormats) {
+    if (sign.test(start)) refuse(`is ${what}`, remedy);
+  }
+  if (head[0] === 0 && hadoopBlockExtension.test(name)) {
+    refuse('is compressed with a Hadoop block codec', unpackWith('hadoop fs -text'));
+  }
+  const utf32 = utf32Encoding(head);
+  if (utf32 !== undefined) refuse('is UTF-32', `convert it first, with iconv -f ${utf32} -t UTF-8`);
+  const marked = bomEncoding(head);
+  if (marked !== undefined) return marked;
+  const given = encoding === undefined ? undefined : new TextDecoder(encoding).encoding;
+  const utf16 = utf16Encoding(head);
+  if (utf16 !== undefined && given !== utf16 && given !== 'utf-8') {
+    const remedy = `specify --encoding ${utf16}, or --encoding utf-8 for UTF-8 with null bytes`;
+    refuse('looks like UTF-16 without a byte-order mark', remedy);
+  }
+  if (given?.startsWith('utf-16') && head.includes('\n') && !head.includes(0) && isUtf8(head)) {
+    refuse(`looks like UTF-8, not ${given}`, 'convert all input to one encoding first');
+  }
+  return given ?? 'utf-8';
+}
+
+/** Returns iconv's name of the encoding if the head is UTF-32, with or without a mark. */
+function utf32Encoding(head: Buffer): string | undefined {
+  const isText = (read: (offset: number) => number): boolean => {
+    for (let offset = 0; offset + 4 <= head.length; offset += 4) {
+      if (read(offset) < 9 || read(offset) > 0x10ffff) return false;
+    }
+    return true;
+  };
+  if (head.length < 4 || !head.includes(0)) return undefined;
+  if (head.readUInt32LE() === 0xfeff || head.readUInt32BE() === 0xfeff) return 'UTF-32';
+  if (isText((offset) => head.readUInt32LE(offset))) return 'UTF-32LE';
+  return isText((offset) => head.readUInt32BE(offset)) ? 'UTF-32BE' : undefined;
+}
+
+/**
+ * Detects UTF-16 without a byte-order mark. Read in the right byte order, either most characters
+ * are from the alphabets below U+0900, or most line feed bytes are whole characters. Neither holds
+ * for UTF-8 with a stray null byte, and runs of null bytes are not UTF-16.
+ */
+function utf16Encoding(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
+  if (!head.includes(0)) return undefined;
+  const score = (read: (offset: number) => number): number => {
+    let [alphabetic, lineFeeds, otherLineFeeds] = [0, 0, 0];
+    for (let offset = 0; offset + 2 <= head.length; offset += 2) {
+      const unit = read(offset);
+      if (unit === 0) return 0;
+      if (unit < 0x900) alphabetic++;
+      if (unit === 10) lineFeeds++;
+      else if (head[offset] === 10 || head[offset + 1] === 10) otherLineFeeds++;
+    }
+    return alphabetic > head.length / 4 || lineFeeds > otherLineFeeds ? alphabetic : 0;
+  };
+  const little = score((offset) => head.readUInt16LE(offset));
+  const big = score((offset) => head.readUInt16BE(offset));
+  if (little === 0 && big === 0) return undefined;
+  return little >= big ? 'utf-16le' : 'utf-16be';
+}
+
+/** Whether more lines of UTF-8 text end with a lone CR, as on classic Mac OS, than with LF. */
+export function hasCrLineEnds(head: Buffer): boolean {
+  if (!head.includes('\r')) return false;
+  const text = head.toString('latin1');
+  const count = (pattern: RegExp): number => text.match(pattern)?.length ?? 0;
+  return count(/\r(?![\r\n])/gu) > count(/\n/gu);
+}
