@@ -35,5 +35,6 @@ export function escapeXml(text: string): string {
   return withoutControls(text)
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')
+    .replaceAll(']]>', ']]&gt;')
     .replaceAll('"', '&quot;');
 }

@@ -24,6 +24,11 @@ describe('wrapping a line', () => {
     expect(texts(wrap(line('abcdefgh'), 3))).toEqual(['abc', 'def', 'gh']);
   });
 
+  it('does not break inside a surrogate pair', () => {
+    expect(texts(wrap(line('😀😀'), 3))).toEqual(['😀', '😀']);
+    expect(texts(wrap(line('😀😀'), 1))).toEqual(['😀', '😀']);
+  });
+
   it('loses no character, and keeps every line within the limit', () => {
     fc.assert(
       fc.property(fc.array(fc.string({ unit: 'grapheme-ascii' })), fc.nat(30), (words, extra) => {

@@ -72,7 +72,10 @@ function splitSpan({ text, tone }: TextSpan, lengthMax: number): readonly TextSp
 function breakPosition(text: string, lengthMax: number): number {
   if (text.length <= lengthMax) return text.length;
   const match = /^.+(?:[\s.\-_,]|(?=\p{Lu}))/u.exec(text.slice(0, lengthMax + 1));
-  return match === null ? lengthMax : Math.min(match[0].length, lengthMax);
+  const position = Math.min(match?.[0].length ?? lengthMax, lengthMax);
+  const splitsSurrogatePair = text.codePointAt(position - 1)! > 0xffff;
+  if (!splitsSurrogatePair) return position;
+  return position === 1 ? 2 : position - 1;
 }
 
 /** Returns the width of `length` monospace characters. */

@@ -3,6 +3,7 @@
 import { valueText } from '../clients/valueText.js';
 import type { Fault } from '../faults/fault.js';
 import type { ClientEvent, FaultEvent, StepEvent, TraceEvent } from '../trace.js';
+import { truncate } from './svgText.js';
 
 /** Returns the title of an event, such as `RequestVoteRequest from s1` or `client 3 requests 5`. */
 export function titleOf(event: TraceEvent): string {
@@ -59,7 +60,7 @@ export function inputLabel(input: unknown): string {
 /** Formats a client's input or output. */
 export function valueLabel(value: unknown): string {
   const text = typeof value === 'string' ? value : (valueText(value) ?? 'nothing');
-  return text.length <= valueLengthMax ? text : `${text.slice(0, valueLengthMax)}...`;
+  return truncate(text, valueLengthMax);
 }
 
 /** Maximum length of a displayed value. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { freeLabelX, type LineSegment, Scale } from './shapes.js';
-import { escapeXml } from './svgText.js';
+import { escapeXml, truncate } from './svgText.js';
 
 describe('a scale', () => {
   const scale = new Scale({ from: 100, to: 300, left: 50, right: 450 });
@@ -23,6 +23,11 @@ describe('a scale', () => {
 describe('markup escaping', () => {
   it('escapes text for elements and attributes', () => {
     expect(escapeXml('<a href="x">&')).toBe('&lt;a href=&quot;x&quot;&gt;&amp;');
+  });
+
+  it('replaces forbidden characters, and keeps line breaks and surrogate pairs', () => {
+    expect(escapeXml('\0\x1b\uffff\ud800 \n\t😀')).toBe('???? \n\t😀');
+    expect(truncate('a😀b', 2)).toBe('a...');
   });
 });
 

@@ -2,6 +2,7 @@
 import type { ServerContext } from '../../machines/context.js';
 import type { Progress } from '../../machines/progress.js';
 import type { ServerSnapshot } from '../../machines/server.js';
+import { truncate } from './svgText.js';
 
 /** A field with its values before and after a step. An absent value is an empty string. */
 export type StateChange = readonly [name: string, before: string, after: string];
@@ -96,5 +97,5 @@ function formatValue(value: unknown): string {
     return value.length === 0 ? 'none' : value.join(', ');
   }
   const text = JSON.stringify(value) ?? '';
-  return text.length <= valueLengthMax ? text : `${text.slice(0, valueLengthMax)}...`;
+  return truncate(text, valueLengthMax);
 }

@@ -7,9 +7,19 @@ const escapes: Readonly<Record<string, string>> = {
   '"': '&quot;',
 };
 
-/** Escapes text for element content or a quoted attribute. */
+/** Markup, and the characters that XML or HTML forbid even as character references. */
+const unsafeCharacters = /[&<>"\p{Cs}\p{Noncharacter_Code_Point}]|(?![\t\n\r])\p{Cc}/gu;
+
+/** Escapes text for content or a double-quoted attribute. Forbidden characters become `?`. */
 export function escapeXml(content: string): string {
-  return content.replaceAll(/[&<>"]/gu, (character) => escapes[character]!);
+  return content.replaceAll(unsafeCharacters, (character) => escapes[character] ?? '?');
+}
+
+/** Shortens text to `lengthMax` code units and an ellipsis, without splitting a surrogate pair. */
+export function truncate(content: string, lengthMax: number): string {
+  if (content.length <= lengthMax) return content;
+  const splitsSurrogatePair = content.codePointAt(lengthMax - 1)! > 0xffff;
+  return `${content.slice(0, splitsSurrogatePair ? lengthMax - 1 : lengthMax)}...`;
 }
 
 /** Returns a generous estimate of the width of text in a 12 px font, in px. */
