@@ -34,11 +34,11 @@ export function openDirectWrites(
   if (process.platform !== 'linux') return done(undefined);
   const { O_RDWR, O_DSYNC, O_DIRECT } = fs.constants;
   fs.statfs(path, (statfsError, fileSystem) => {
-    if (statfsError !== null || !supportedFileSystems.has(fileSystem.type)) return done(undefined);
+    if (statfsError || !supportedFileSystems.has(fileSystem.type)) return done(undefined);
     fs.stat(path, (statError, stats) => {
-      if (statError !== null) return done(undefined);
+      if (statError) return done(undefined);
       fs.open(path, O_RDWR | O_DSYNC | O_DIRECT, (openError, descriptor) =>
-        done(openError === null ? new DirectWrites(descriptor, stats.size, isBlank) : undefined),
+        done(!openError ? new DirectWrites(descriptor, stats.size, isBlank) : undefined),
       );
     });
   });
@@ -90,8 +90,8 @@ export class DirectWrites {
         length,
         start,
         (error, bytesWritten) => {
-          if (error === null && bytesWritten === length) done(null);
-          else if (error === null || error.code === 'EINVAL') this.#disable(fallback);
+          if (!error && bytesWritten === length) done(null);
+          else if (!error || error.code === 'EINVAL') this.#disable(fallback);
           // A failed write counts as a failed sync, so it must not be retried through the fallback.
           else this.#disable(() => done(error));
         },
@@ -126,7 +126,7 @@ export class DirectWrites {
     this.#windowEnd = Math.min(this.#alignedSize, Math.max(end, start + readAheadBytes));
     const length = this.#windowEnd - start - keptBytes;
     fs.read(this.#descriptor, window, keptBytes, length, start + keptBytes, (error, bytesRead) =>
-      done(error === null && bytesRead === length),
+      done(!error && bytesRead === length),
     );
   }
 

@@ -1,4 +1,9 @@
-/** The `Disk` port on `node:fs`: folder operations. File I/O is in `nodeDiskFile.ts`. */
+/**
+ * The `Disk` port on `node:fs`: folder operations. File I/O is in `nodeDiskFile.ts`.
+ *
+ * The errors of `fs` callbacks are tested for truth: on success Node passes null, but Deno may pass
+ * undefined.
+ */
 import * as fs from 'node:fs';
 import path, { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -48,7 +53,7 @@ class NodeDisk implements Disk {
 
   prepare(done: Done<Release>): void {
     makeFolder(resolve(this.place), (error, firstCreated) => {
-      if (error !== null)
+      if (error)
         return done(nodeDiskError(error, 'make the folder', this.place), noRelease);
       // Sync the parent of each new folder, so that the folder survives a power failure.
       const parents = firstCreated === undefined ? [] : ancestorFolders(this.place, firstCreated);
@@ -65,7 +70,7 @@ class NodeDisk implements Disk {
   #warnIfUnsafe(hasLockSocket: boolean, done: () => void): void {
     fs.statfs(this.place, (error, stats) => {
       // File system type numbers are stable only on Linux.
-      const isTypeKnown = error === null && process.platform === 'linux';
+      const isTypeKnown = !error && process.platform === 'linux';
       const fileSystem = isTypeKnown ? stats.type : undefined;
       const warning = folderWarning({ path: this.place, fileSystem, hasLockSocket });
       if (warning !== undefined) this.#warn?.(warning);
@@ -77,7 +82,7 @@ class NodeDisk implements Disk {
     fs.readdir(this.place, (error, names) => {
       const isLock = (name: string): boolean =>
         name === lockFileName || name.startsWith(`${lockFileName}.`);
-      if (error === null) done(undefined, names.filter((name) => !isLock(name)).sort());
+      if (!error) done(undefined, names.filter((name) => !isLock(name)).sort());
       else done(nodeDiskError(error, 'list the files', this.place), []);
     });
   }
@@ -116,7 +121,7 @@ class NodeDisk implements Disk {
   grow(name: string, done: Done<GrowingFile>): void {
     const { place } = this;
     fs.open(this.#path(name), 'wx', ownerOnlyMode, (error, descriptor) => {
-      if (error !== null) return done(nodeDiskError(error, `write ${name}`, place), noGrowingFile);
+      if (error) return done(nodeDiskError(error, `write ${name}`, place), noGrowingFile);
       const syncFolder = (onSynced: DiskCallback): void => this.#syncFolders([place], onSynced);
       done(undefined, new NodeGrowingFile({ folder: place, name, descriptor, syncFolder }));
     });
@@ -129,7 +134,7 @@ class NodeDisk implements Disk {
     this.#writeNew(tempName, 'w', write, (error) => {
       if (error !== undefined) return done(error);
       fs.rename(this.#path(tempName), this.#path(name), (failure) => {
-        if (failure === null) this.#syncFolders([this.place], done);
+        if (!failure) this.#syncFolders([this.place], done);
         else done(nodeDiskError(failure, `replace ${name}`, this.place));
       });
     });
@@ -137,14 +142,14 @@ class NodeDisk implements Disk {
 
   remove(name: string, done: Done): void {
     fs.unlink(this.#path(name), (error) => {
-      if (error === null) this.#syncFolders([this.place], done);
+      if (!error) this.#syncFolders([this.place], done);
       else done(nodeDiskError(error, `remove ${name}`, this.place));
     });
   }
 
   #open(name: string, isBlank: boolean, done: Done<DiskFile>): void {
     fs.open(this.#path(name), writeThroughFlags, (error, descriptor) => {
-      if (error !== null) return done(nodeDiskError(error, `open ${name}`, this.place), noFile);
+      if (error) return done(nodeDiskError(error, `open ${name}`, this.place), noFile);
       openDirectWrites(this.#path(name), isBlank, (direct) =>
         done(undefined, new NodeDiskFile(this.place, name, descriptor, direct)),
       );
@@ -165,7 +170,7 @@ class NodeDisk implements Disk {
     const toDiskError = (error: NodeJS.ErrnoException): NodeDiskError =>
       nodeDiskError(error, `write ${name}`, this.place);
     fs.open(this.#path(name), flags, ownerOnlyMode, (openError, descriptor) => {
-      if (openError !== null) return done(toDiskError(openError));
+      if (openError) return done(toDiskError(openError));
       const close = (failure: NodeJS.ErrnoException | null): void =>
         fs.close(descriptor, (closeError) => {
           const error = failure ?? closeError ?? undefined;
@@ -173,7 +178,7 @@ class NodeDisk implements Disk {
           else this.#syncFolders([this.place], done);
         });
       write(descriptor, (error) => {
-        if (error === null) fs.fsync(descriptor, close);
+        if (!error) fs.fsync(descriptor, close);
         else close(error);
       });
     });
@@ -186,10 +191,10 @@ class NodeDisk implements Disk {
     const fail = (error: NodeJS.ErrnoException): void =>
       done(nodeDiskError(error, 'sync the folder', folder));
     fs.open(folder, 'r', (openError, descriptor) => {
-      if (openError !== null) return fail(openError);
+      if (openError) return fail(openError);
       fs.fsync(descriptor, (syncError) => {
         fs.close(descriptor, () => {
-          if (syncError === null) this.#syncFolders(remaining, done);
+          if (!syncError) this.#syncFolders(remaining, done);
           else fail(syncError);
         });
       });
@@ -221,14 +226,14 @@ export function makeFolder(
   done: (error: NodeJS.ErrnoException | null, firstCreated?: string) => void,
 ): void {
   fs.mkdir(folder, ownerOnly, (error) => {
-    if (error === null) return done(null, folder);
+    if (!error) return done(null, folder);
     if (error.code === 'EEXIST') return assertFolder(folder, error, done);
     const parent = path.dirname(folder);
     if (error.code !== 'ENOENT' || parent === folder) return done(error);
     makeFolder(parent, (parentError, firstCreated) => {
-      if (parentError !== null) return done(parentError);
+      if (parentError) return done(parentError);
       fs.mkdir(folder, ownerOnly, (retryError) =>
-        retryError === null || retryError.code === 'EEXIST'
+        !retryError || retryError.code === 'EEXIST'
           ? done(null, firstCreated ?? folder)
           : done(retryError),
       );

@@ -57,7 +57,7 @@ export class NodeDiskFile implements DiskFile {
   }
 
   #toDiskError(error: NodeJS.ErrnoException | null, verb: string): Error | undefined {
-    return error === null ? undefined : nodeDiskError(error, `${verb} ${this.name}`, this.#folder);
+    return error ? nodeDiskError(error, `${verb} ${this.name}`, this.#folder) : undefined;
   }
 }
 
@@ -69,7 +69,7 @@ export function writeAll(
   done: fs.NoParamCallback,
 ): void {
   fs.write(descriptor, bytes, 0, bytes.length, offset, (error, bytesWritten) => {
-    if (error !== null || bytesWritten === bytes.length) done(error);
+    if (error || bytesWritten === bytes.length) done(error);
     else writeAll(descriptor, offset + bytesWritten, bytes.subarray(bytesWritten), done);
   });
 }
@@ -89,9 +89,9 @@ export function openToRead(
   const toDiskError = (error: NodeJS.ErrnoException): Error =>
     nodeDiskError(error, `read ${name}`, folder);
   fs.open(path, 'r', (openError, descriptor) => {
-    if (openError !== null) return done(toDiskError(openError), noReadableFile);
+    if (openError) return done(toDiskError(openError), noReadableFile);
     fs.fstat(descriptor, (error, stats) => {
-      if (error === null)
+      if (!error)
         done(undefined, new NodeReadableFile(descriptor, stats.size, toDiskError));
       else fs.close(descriptor, () => done(toDiskError(error), noReadableFile));
     });
@@ -130,7 +130,7 @@ class NodeReadableFile implements ReadableFile {
     const remainingBytes = bytes.length - filledBytes;
     const chunkBytes = Math.min(remainingBytes, readBytesMax);
     fs.read(this.#descriptor, bytes, filledBytes, chunkBytes, offset, (error, bytesRead) => {
-      if (error !== null) done(this.#toDiskError(error), noBytes);
+      if (error) done(this.#toDiskError(error), noBytes);
       else if (bytesRead === remainingBytes) done(undefined, bytes);
       else if (bytesRead === 0) done(undefined, bytes.subarray(0, filledBytes));
       else this.#fill(bytes, filledBytes + bytesRead, offset + bytesRead, done);
@@ -158,9 +158,9 @@ export function fillWithZeros(
 ): void {
   const write = (offset: number, chunk: Uint8Array): void =>
     writeAll(descriptor, offset, chunk.subarray(0, size - offset), (writeError) => {
-      if (writeError !== null) return done(writeError);
+      if (writeError) return done(writeError);
       fs.fdatasync(descriptor, (syncError) => {
-        if (syncError === null) fillFrom(offset + chunk.length);
+        if (!syncError) fillFrom(offset + chunk.length);
         else done(syncError);
       });
     });
@@ -203,13 +203,13 @@ export class NodeGrowingFile implements GrowingFile {
 
   write(bytes: Uint8Array, done: Done): void {
     writeAll(this.#descriptor, this.#length, bytes, (error) => {
-      if (error !== null) return done(this.#toDiskError(error, this.#name));
+      if (error) return done(this.#toDiskError(error, this.#name));
       this.#length += bytes.length;
       this.#unsyncedBytes += bytes.length;
       if (this.#unsyncedBytes < unsyncedBytesMax) return done(undefined);
       this.#unsyncedBytes = 0;
       fs.fdatasync(this.#descriptor, (failure) =>
-        done(failure === null ? undefined : this.#toDiskError(failure, this.#name)),
+        done(failure ? this.#toDiskError(failure, this.#name) : undefined),
       );
     });
   }
@@ -219,10 +219,10 @@ export class NodeGrowingFile implements GrowingFile {
       fs.unlink(this.#path(this.#name), () => done(this.#toDiskError(error, name)));
     fs.fsync(this.#descriptor, (syncError) => {
       fs.close(this.#descriptor, (closeError) => {
-        const error = syncError ?? closeError ?? null;
-        if (error !== null) return fail(error);
+        const error = syncError ?? closeError;
+        if (error) return fail(error);
         fs.rename(this.#path(this.#name), this.#path(name), (failure) => {
-          if (failure === null) this.#syncFolder(done);
+          if (!failure) this.#syncFolder(done);
           else fail(failure);
         });
       });

@@ -36,7 +36,7 @@ export function lockFolder(path: string, done: LockCallback): void {
 function lockByAbstractSocket(path: string, done: LockCallback): void {
   fs.stat(path, { bigint: true }, (error, stats) => {
     const fail = (lockError: Error): void => done(lockError, noRelease, false);
-    if (error !== null) return fail(nodeDiskError(error, 'inspect the folder', path));
+    if (error) return fail(nodeDiskError(error, 'inspect the folder', path));
     const server = createServer((socket) => socket.destroy());
     server.once('error', (failure: NodeJS.ErrnoException) => {
       const isTaken = failure.code === 'EADDRINUSE';
