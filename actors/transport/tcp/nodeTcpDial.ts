@@ -3,6 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Address } from '../address.js';
 import { type PeerIdentity, plainTextIdentity } from '../peerIdentity.js';
+import { lookup } from './nodeHostResolver.js';
 import { TcpConnection } from './nodeTcpConnection.js';
 import type { TlsCredentials } from './nodeTls.js';
 
@@ -21,7 +22,7 @@ export function dial(
   messageBytesMax: number,
 ): OutgoingConnection {
   if (credentials === undefined) {
-    const socket = connect({ host, port });
+    const socket = connect({ host, port, lookup });
     const connection = new TcpConnection(socket, messageBytesMax);
     // The socket buffers writes until it is connected.
     return {
@@ -30,7 +31,7 @@ export function dial(
       whenIdentified: (onIdentified) => onIdentified(plainTextIdentity),
     };
   }
-  const socket = connectTls({ host, port, ...credentials.dialOptions() });
+  const socket = connectTls({ host, port, lookup, ...credentials.dialOptions() });
   const connection = new TcpConnection(socket, messageBytesMax);
   return {
     socket,

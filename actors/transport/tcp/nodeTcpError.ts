@@ -6,6 +6,14 @@ export function listenError(error: NodeJS.ErrnoException, { host, port }: Addres
   return Object.assign(new Error(explainListenError(error, host, port)), { code: error.code });
 }
 
+/** Explains that the host name of `address` resolved to the loopback address `bound`. */
+export function loopbackNameMessage({ host, port }: Address, bound: Address): string {
+  return (
+    `${host} resolves to the loopback address ${bound.host} here, so other machines cannot ` +
+    `connect; correct ${host} in /etc/hosts, or give --listen 0.0.0.0:${port}`
+  );
+}
+
 /** Describes a socket error: an explanation for TLS errors, otherwise the system's code. */
 export function describeSocketError({ code = '', message }: NodeJS.ErrnoException): string {
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH|HTTP_REQUEST|UNSUPPORTED_PROTOCOL/u.test(code))
@@ -14,6 +22,7 @@ export function describeSocketError({ code = '', message }: NodeJS.ErrnoExceptio
     return `it does not accept our certificate (${code})`;
   if (/CERT|SIGNATURE|ISSUER/u.test(code))
     return `its certificate is not accepted here (${code}): expired, or our ca did not sign it`;
+  if (code === 'EAI_AGAIN') return `DNS does not answer for its name (${code})`;
   return code === '' ? message : code;
 }
 

@@ -12,9 +12,10 @@ import type { ServerId } from '../../../machines/entry.js';
 import { type Address, isLoopback } from '../address.js';
 import type { ConnectionKind, Hello } from '../handshakeFormat.js';
 import { type PeerIdentity, plainTextIdentity } from '../peerIdentity.js';
+import { hostResolver } from './nodeHostResolver.js';
 import { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
-import { describeSocketError, listenError } from './nodeTcpError.js';
+import { describeSocketError, listenError, loopbackNameMessage } from './nodeTcpError.js';
 import { type IncomingHandshake, runListenerHandshake } from './nodeTcpHandshake.js';
 
 /** The handlers of accepted connections, by connection kind. */
@@ -43,15 +44,29 @@ export class TcpListener {
       context.credentials === undefined ? this.#createPlainServer() : this.#createTlsServer();
   }
 
-  /** Starts listening. Calls back once, with a one-line error on failure. */
-  open(address: Address, done: (error: Error | undefined) => void): void {
+  /**
+   * Starts listening. Calls back once, with a one-line error on failure. `peers` are the addresses
+   * of the other servers.
+   */
+  open(
+    address: Address,
+    peers: readonly Address[],
+    done: (error: Error | undefined) => void,
+  ): void {
     const server = this.#server;
     const onListenError = (error: NodeJS.ErrnoException) => done(listenError(error, address));
     server.once('error', onListenError);
-    server.listen({ host: address.host, port: address.port }, () => {
-      server.off('error', onListenError);
-      server.on('error', (error) => this.#reportError(error.message));
-      done(undefined);
+    hostResolver.resolve(address.host, (resolution) => {
+      if (!Array.isArray(resolution)) return onListenError(resolution);
+      // A link-local IPv6 address cannot be bound without its interface.
+      const usable = resolution.find((candidate) => !/^fe[89ab].:/iu.test(candidate.address));
+      const bound = { host: (usable ?? resolution[0]!).address, port: address.port };
+      server.listen(bound, () => {
+        server.off('error', onListenError);
+        server.on('error', (error) => this.#reportError(error.message));
+        if (isLoopback(bound) && !isLoopback(address)) this.#warnOfLoopback(address, bound, peers);
+        done(undefined);
+      });
     });
   }
 
@@ -59,6 +74,17 @@ export class TcpListener {
   close(done: () => void): void {
     if (this.#server.listening) this.#server.close(() => done());
     else done();
+  }
+
+  /** Reports a name that resolves to loopback, unless the peers are all on this machine too. */
+  #warnOfLoopback(address: Address, bound: Address, peers: readonly Address[]): void {
+    const warn = (): void => this.#reportError(loopbackNameMessage(address, bound));
+    if (peers.length === 0) warn();
+    for (const { host, port } of peers) {
+      hostResolver.resolve(host, (found) => {
+        if (!Array.isArray(found) || !isLoopback({ host: found[0]!.address, port })) warn();
+      });
+    }
   }
 
   #createPlainServer(): Server {

@@ -168,7 +168,10 @@ class TcpTransport implements Transport {
       this.#validateAddress(label, address),
     );
     this.#listener = this.#createListener(this.#context);
-    this.#listener.open(listenAddress, (error) => {
+    const peers = Object.entries(options.servers).flatMap(([id, text]) =>
+      id === options.serverId ? [] : (parseAddress(text) ?? []),
+    );
+    this.#listener.open(listenAddress, peers, (error) => {
       if (this.#state === 'closing') this.#shutDown();
       else if (error !== undefined) this.#state = 'new';
       else this.#state = 'open';

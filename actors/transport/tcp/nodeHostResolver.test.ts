@@ -1,0 +1,97 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { HostResolver, lateMs, type Resolution } from './nodeHostResolver.js';
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }));
+afterEach(() => void vi.useRealTimers());
+
+function setUp() {
+  const lookups: { host: string; done: (resolution: Resolution) => void }[] = [];
+  const probes = new Map<string, () => void>();
+  const resolver = new HostResolver({
+    lookup: (host, done) => void lookups.push({ host, done }),
+    probe: (host, done) => void probes.set(host, done),
+  });
+  const resolve = (host: string): Promise<string | undefined> =>
+    new Promise((done) => {
+      resolver.resolve(host, (found) =>
+        done(Array.isArray(found) ? found[0]!.address : found.code),
+      );
+    });
+  /** Ends the lookup of `host` with an address or an error code. */
+  const answer = (host: string, result: string): void => {
+    const index = lookups.findIndex((lookup) => lookup.host === host);
+    const error = Object.assign(new Error(result), { code: result });
+    lookups
+      .splice(index, 1)[0]!
+      .done(/^E/u.test(result) ? error : [{ address: result, family: 4 }]);
+  };
+  const resolveTo = (host: string, result: string, afterMs = 0) => {
+    const resolved = resolve(host);
+    vi.advanceTimersByTime(afterMs);
+    answer(host, result);
+    return resolved;
+  };
+  return { resolve, answer, resolveTo, probes, inFlight: () => lookups.map(({ host }) => host) };
+}
+
+describe('a host name', () => {
+  it('has one lookup in flight, however many callers wait', async () => {
+    const { resolve, answer, inFlight } = setUp();
+    const first = resolve('a');
+    vi.advanceTimersByTime(10 * lateMs);
+    const second = resolve('a');
+    expect(inFlight()).toEqual(['a']);
+    answer('a', '10.0.0.1');
+    expect([await first, await second]).toEqual(['10.0.0.1', '10.0.0.1']);
+  });
+
+  it('follows a change of its address', async () => {
+    const { resolveTo } = setUp();
+    await resolveTo('a', '10.0.0.1');
+    expect(await resolveTo('a', '10.0.0.2')).toBe('10.0.0.2');
+  });
+
+  it('keeps its last address while lookups are late or fail', async () => {
+    const { resolve, answer, resolveTo } = setUp();
+    await resolveTo('a', '10.0.0.1');
+    const waiting = resolve('a');
+    vi.advanceTimersByTime(lateMs);
+    expect([await waiting, await resolve('a')]).toEqual(['10.0.0.1', '10.0.0.1']);
+    answer('a', 'EAI_AGAIN');
+    expect(await resolveTo('a', 'EAI_AGAIN')).toBe('10.0.0.1');
+  });
+
+  it('loses its address when it ceases to exist', async () => {
+    const { resolveTo } = setUp();
+    await resolveTo('a', '10.0.0.1');
+    expect(await resolveTo('a', 'ENOTFOUND')).toBe('ENOTFOUND');
+  });
+
+  it('is not looked up if it is an IP address', async () => {
+    expect(await setUp().resolve('::1')).toBe('::1');
+  });
+});
+
+describe('several dead names', () => {
+  it('take turns on one thread, and do not delay a working name', async () => {
+    const { resolve, answer, resolveTo, inFlight } = setUp();
+    await resolveTo('live', '10.0.0.1');
+    for (const host of ['x', 'y', 'z']) await resolveTo(host, 'EAI_AGAIN', lateMs);
+    void resolve('x');
+    expect([await resolve('y'), await resolve('z')]).toEqual(['EAI_AGAIN', 'EAI_AGAIN']);
+    expect(await resolveTo('live', '10.0.0.2')).toBe('10.0.0.2');
+    for (const host of ['x', 'y', 'z']) {
+      vi.advanceTimersByTime(2 * lateMs);
+      expect(inFlight()).toEqual([host]);
+      answer(host, 'EAI_AGAIN');
+    }
+  });
+
+  it('are overtaken at startup by the names that DNS responds to', () => {
+    const { resolve, probes, inFlight } = setUp();
+    for (const host of ['x', 'y', 'live']) void resolve(host);
+    probes.get('live')!();
+    probes.get('y')!();
+    expect(inFlight()).toEqual(['x', 'live', 'y']);
+  });
+});

@@ -1,0 +1,133 @@
+/**
+ * Resolves host names for all servers and clients of a process, so that a name whose lookup times
+ * out does not delay connections to other names.
+ *
+ * `getaddrinfo` blocks a thread, cannot be cancelled, and may use only half of libuv's pool: two
+ * threads by default. Further lookups wait in order. Therefore:
+ *
+ * - Each name has at most one lookup in flight.
+ * - If a lookup is late or fails, callers get the name's last addresses (compare RFC 8767). Only
+ *   the answer that the name does not exist discards them.
+ * - Names whose last lookup timed out take turns, so together they occupy one thread.
+ * - New names that DNS responds to go ahead of those that it does not respond to.
+ */
+import dns, { type LookupAddress } from 'node:dns';
+import { isIP, type LookupFunction } from 'node:net';
+
+/** The outcome of a lookup: at least one address, or an error. */
+export type Resolution = LookupAddress[] | NodeJS.ErrnoException;
+
+type OnResolved = (resolution: Resolution) => void;
+
+/** The name services that a {@link HostResolver} uses. Both call back once, asynchronously. */
+export interface NameServices {
+  /** Looks up a name as every other program does. Occupies a thread of the pool. */
+  lookup(host: string, done: OnResolved): void;
+  /** Calls back when DNS responds for the name, or after `lateMs`. Occupies no thread. */
+  probe(host: string, done: () => void): void;
+}
+
+/** A lookup that takes longer than this is late, in ms. */
+export const lateMs = 200;
+
+interface Name {
+  /** The result for callers if the next lookup is late. Undefined until a lookup has ended. */
+  fallback: Resolution | undefined;
+  /** Whether the last lookup was late and failed. */
+  hasTimedOut: boolean;
+  state: 'idle' | 'pending' | 'late';
+  readonly waiters: OnResolved[];
+}
+
+/** Shares and limits the lookups of host names. */
+export class HostResolver {
+  readonly #services: NameServices;
+  readonly #names = new Map<string, Name>();
+  /** Names that have timed out and wait for their turn, oldest first. */
+  readonly #deferred = new Set<string>();
+
+  constructor(services: NameServices) {
+    this.#services = services;
+  }
+
+  /** Calls back once, asynchronously. An IP address resolves to itself. */
+  resolve(host: string, done: OnResolved): void {
+    const family = isIP(host);
+    if (family !== 0) return process.nextTick(done, [{ address: host, family }]);
+    const name = this.#names.get(host) ?? newName();
+    this.#names.set(host, name);
+    if (name.state === 'idle') this.#refresh(host, name);
+    if (name.state === 'pending' || name.fallback === undefined) name.waiters.push(done);
+    else process.nextTick(done, name.fallback);
+  }
+
+  #refresh(host: string, name: Name): void {
+    const inFlight = [...this.#names.values()].filter(({ state }) => state !== 'idle');
+    if (name.hasTimedOut && inFlight.some(({ hasTimedOut }) => hasTimedOut))
+      return void this.#deferred.add(host);
+    this.#deferred.delete(host);
+    name.state = 'pending';
+    const isNew = name.fallback === undefined && host !== 'localhost';
+    if (isNew && inFlight.length > 0) this.#services.probe(host, () => this.#lookUp(host, name));
+    else this.#lookUp(host, name);
+  }
+
+  #lookUp(host: string, name: Name): void {
+    const timer = setTimeout(() => {
+      name.state = 'late';
+      notifyWaiters(name);
+    }, lateMs);
+    this.#services.lookup(host, (resolution) => {
+      clearTimeout(timer);
+      const hasFailed = !Array.isArray(resolution);
+      const isTemporary = hasFailed && resolution.code !== 'ENOTFOUND';
+      if (!isTemporary || !Array.isArray(name.fallback)) name.fallback = resolution;
+      name.hasTimedOut = hasFailed && name.state === 'late';
+      name.state = 'idle';
+      notifyWaiters(name);
+      // No caller waits for the deferred lookups, so they must not keep the process alive.
+      if (this.#deferred.size > 0) setTimeout(() => this.#refreshDeferred(), 0).unref();
+    });
+  }
+
+  #refreshDeferred(): void {
+    for (const host of this.#deferred) this.#refresh(host, this.#names.get(host)!);
+  }
+}
+
+function newName(): Name {
+  return { fallback: undefined, hasTimedOut: false, state: 'idle', waiters: [] };
+}
+
+function notifyWaiters({ fallback, waiters }: Name): void {
+  if (fallback !== undefined) for (const done of waiters.splice(0)) done(fallback);
+}
+
+const systemServices: NameServices = {
+  lookup(host, done) {
+    // The same hints as in `net.connect`.
+    const hints = process.platform === 'win32' ? 0 : dns.ADDRCONFIG;
+    dns.lookup(host, { all: true, hints }, (error, addresses) => done(error ?? addresses));
+  },
+  probe(host, done) {
+    // The response is not used, because this resolver ignores the hosts file and search domains.
+    const resolver = new dns.promises.Resolver();
+    const timer = setTimeout(() => resolver.cancel(), lateMs);
+    const finish = (): void => {
+      clearTimeout(timer);
+      done();
+    };
+    resolver.resolve4(host).then(finish, finish);
+  },
+};
+
+/** The resolver of this process. */
+export const hostResolver = new HostResolver(systemServices);
+
+/** {@link hostResolver} as the `lookup` option of `net.connect` and `tls.connect`. */
+export const lookup: LookupFunction = (host, { all }, done) =>
+  hostResolver.resolve(host, (resolution) => {
+    if (!Array.isArray(resolution)) done(resolution, []);
+    else if (all === true) done(null, resolution);
+    else done(null, resolution[0]!.address, resolution[0]!.family);
+  });
