@@ -1,6 +1,14 @@
 /**
- * Measures CPU contention on Linux, which reports the current number of runnable tasks. Other
- * systems offer only a one-minute average, which lags too much to be useful.
+ * Measures CPU contention on Linux, as runnable tasks per processor. Other systems offer only a
+ * one-minute average, which lags too much to be useful.
+ *
+ * The result is the lower of two estimates, since each alone can be too high:
+ *
+ * - The run queue, divided by this process's processors. In a container the run queue is the whole
+ *   host's, whose tasks may all run on other processors.
+ * - This thread's time in the run queue, relative to its time on a processor. A thread that shares
+ *   a processor with n others waits n times as long as it runs, but a mostly idle thread exceeds
+ *   that ratio with a single wait.
  */
 
 interface NodeProcess {
@@ -9,29 +17,51 @@ interface NodeProcess {
   getBuiltinModule?(id: 'node:os'): { availableParallelism(): number };
 }
 
-/** Minimum interval between samples, in ms. A sample takes 50 µs. */
+/** The system whose load is measured. */
+export interface LoadSource {
+  /** Number of processors that this process may use. */
+  readonly processors: number;
+  /** Returns the text of a file, or an empty string if it cannot be read. */
+  read(path: string): string;
+}
+
+/** Minimum interval between samples, in ms. A sample takes 100 µs. */
 const sampleIntervalMs = 200;
 
 /** Returns a function that reports runnable tasks per processor, or 0 if that is unknown. */
-export function createCpuLoadSampler(nowMs: () => number): () => number {
-  const { process } = globalThis as { readonly process?: NodeProcess };
-  const fs = process?.getBuiltinModule?.('node:fs');
-  const processors = process?.getBuiltinModule?.('node:os').availableParallelism() ?? 1;
+export function createCpuLoadSampler(nowMs: () => number, source = systemSource()): () => number {
   let sampledAtMs = Number.NEGATIVE_INFINITY;
+  let previous = { runNs: 0, waitNs: 0 };
   let load = 0;
   return () => {
-    if (fs === undefined || nowMs() - sampledAtMs < sampleIntervalMs) return load;
+    if (nowMs() - sampledAtMs < sampleIntervalMs) return load;
     sampledAtMs = nowMs();
-    load = readRunnableTasks(fs) / processors;
+    // In "9.20 7.62 6.80 12/319 18603", 12 of 319 tasks are runnable.
+    const runnableTasks = Number(/ (\d+)\//u.exec(source.read('/proc/loadavg'))?.[1] ?? 0);
+    // The fields are the time on a processor, the time in a run queue, and the time slices.
+    const [runNs = 0, waitNs = 0] = source
+      .read('/proc/thread-self/schedstat')
+      .split(' ')
+      .map(Number);
+    const ranNs = runNs - previous.runNs;
+    const ownLoad = ranNs > 0 ? 1 + (waitNs - previous.waitNs) / ranNs : 0;
+    previous = { runNs, waitNs };
+    load = Math.min(runnableTasks / source.processors, ownLoad);
     return load;
   };
 }
 
-/** Parses `/proc/loadavg`: in "9.20 7.62 6.80 12/319 18603", 12 of 319 tasks are runnable. */
-function readRunnableTasks(fs: { readFileSync(path: string, encoding: 'latin1'): string }): number {
-  try {
-    return Number(/ (\d+)\//u.exec(fs.readFileSync('/proc/loadavg', 'latin1'))?.[1] ?? 0);
-  } catch {
-    return 0;
-  }
+function systemSource(): LoadSource {
+  const { process } = globalThis as { readonly process?: NodeProcess };
+  const fs = process?.getBuiltinModule?.('node:fs');
+  return {
+    processors: process?.getBuiltinModule?.('node:os').availableParallelism() ?? 1,
+    read(path) {
+      try {
+        return fs?.readFileSync(path, 'latin1') ?? '';
+      } catch {
+        return '';
+      }
+    },
+  };
 }

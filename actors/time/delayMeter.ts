@@ -2,7 +2,7 @@
  * Measures local slowness for the statechart, which has no clock: write latency, timer lateness and
  * CPU contention. Reports only significant changes, so a fast server gets no reports.
  *
- * Contention is measured separately because a mostly idle process is woken on time even on a busy
+ * Contention is measured separately because a mostly idle process is hardly late even on a busy
  * machine. Without it, a follower would not notice that a leader with megabytes to copy is starved
  * of CPU, and would start an election.
  */
