@@ -21,7 +21,7 @@ export interface DiskWritesOptions {
   readonly stallMs: number;
   readonly send: (send: Send) => void;
   readonly post: (event: ServerEvent) => void;
-  readonly onConditionChange: (disk: DiskCondition) => void;
+  readonly onConditionChange: (change: { disk: DiskCondition; cause?: 'threadPool' }) => void;
 }
 
 export class DiskWrites {
@@ -43,7 +43,8 @@ export class DiskWrites {
       onLatencySample: (ms) => pace.recordSync(ms),
       findRoom: () => store.findRoom(),
       onChange: (disk) => {
-        changed(disk);
+        const isQueued = disk === 'stalled' && store.isThreadPoolBusy?.() === true;
+        changed(isQueued ? { disk, cause: 'threadPool' } : { disk });
         post({ type: 'diskChanged', disk, atMs: clock.monotonicMs() });
       },
     });

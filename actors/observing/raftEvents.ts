@@ -44,7 +44,11 @@ export type RaftEvent =
    * follower runs on an old copy of its folder, or its disk loses synced writes.
    */
   | { readonly type: 'entriesForgotten'; readonly by: ServerId; readonly index: number }
-  | { readonly type: 'diskChanged'; readonly disk: DiskCondition }
+  /**
+   * The condition of the disk changed. A stall has the `cause` `threadPool` if writes wait for a
+   * thread of Node's pool, which other work of the process occupies.
+   */
+  | { readonly type: 'diskChanged'; readonly disk: DiskCondition; readonly cause?: 'threadPool' }
   /** The process or its event loop stalled for about `ms` milliseconds. */
   | { readonly type: 'stalled'; readonly ms: number }
   /** The wall clock jumped by `ms` milliseconds. Log time does not jump, and adjusts slowly. */

@@ -21,6 +21,7 @@ import {
 } from './nodeDiskFile.js';
 import { lockFileName, lockFolder } from './nodeDiskLock.js';
 import { folderWarning } from './nodeFolderWarning.js';
+import { isThreadPoolBusy, trackWrite } from './nodeThreadPool.js';
 
 const noBytes = new Uint8Array(0);
 /** File mode: readable and writable by the owner only. */
@@ -44,6 +45,7 @@ export function nodeDisk(path: string, warn?: Warn): Disk {
 
 class NodeDisk implements Disk {
   readonly place: string;
+  readonly isThreadPoolBusy = isThreadPoolBusy;
   readonly #warn: Warn | undefined;
 
   constructor(folder: string, warn: Warn | undefined) {
@@ -53,8 +55,7 @@ class NodeDisk implements Disk {
 
   prepare(done: Done<Release>): void {
     makeFolder(resolve(this.place), (error, firstCreated) => {
-      if (error)
-        return done(nodeDiskError(error, 'make the folder', this.place), noRelease);
+      if (error) return done(nodeDiskError(error, 'make the folder', this.place), noRelease);
       // Sync the parent of each new folder, so that the folder survives a power failure.
       const parents = firstCreated === undefined ? [] : ancestorFolders(this.place, firstCreated);
       this.#syncFolders(parents, (syncError) => {
@@ -165,8 +166,9 @@ class NodeDisk implements Disk {
     name: string,
     flags: string,
     write: (descriptor: number, callback: fs.NoParamCallback) => void,
-    done: DiskCallback,
+    onWritten: DiskCallback,
   ): void {
+    const done = trackWrite(onWritten);
     const toDiskError = (error: NodeJS.ErrnoException): NodeDiskError =>
       nodeDiskError(error, `write ${name}`, this.place);
     fs.open(this.#path(name), flags, ownerOnlyMode, (openError, descriptor) => {

@@ -18,6 +18,7 @@ import { join } from 'node:path';
 import type { DiskFile, Done, GrowingFile, HasTime, ReadableFile } from './disk.js';
 import type { DirectWrites } from './nodeDirectWrites.js';
 import { nodeDiskError } from './nodeDiskError.js';
+import { trackWrite } from './nodeThreadPool.js';
 
 /** On other platforms O_DSYNC does not flush the drive's own cache, but Node's fdatasync does. */
 const writesThrough = process.platform === 'linux';
@@ -38,15 +39,18 @@ export class NodeDiskFile implements DiskFile {
   }
 
   write(offset: number, bytes: Uint8Array, done: Done): void {
-    const onWritten: fs.NoParamCallback = (error) => done(this.#toDiskError(error, 'write'));
+    const onWritten: fs.NoParamCallback = trackWrite((error) =>
+      done(this.#toDiskError(error, 'write')),
+    );
     const writeBuffered = () => writeAll(this.#descriptor, offset, bytes, onWritten);
     if (this.#directWrites === undefined) writeBuffered();
     else this.#directWrites.write(offset, bytes, onWritten, writeBuffered);
   }
 
   sync(done: Done): void {
-    if (writesThrough) done(undefined);
-    else fs.fdatasync(this.#descriptor, (error) => done(this.#toDiskError(error, 'sync')));
+    if (writesThrough) return done(undefined);
+    const finish = trackWrite(done);
+    fs.fdatasync(this.#descriptor, (error) => finish(this.#toDiskError(error, 'sync')));
   }
 
   close(done: Done): void {
@@ -91,8 +95,7 @@ export function openToRead(
   fs.open(path, 'r', (openError, descriptor) => {
     if (openError) return done(toDiskError(openError), noReadableFile);
     fs.fstat(descriptor, (error, stats) => {
-      if (!error)
-        done(undefined, new NodeReadableFile(descriptor, stats.size, toDiskError));
+      if (!error) done(undefined, new NodeReadableFile(descriptor, stats.size, toDiskError));
       else fs.close(descriptor, () => done(toDiskError(error), noReadableFile));
     });
   });
@@ -201,7 +204,8 @@ export class NodeGrowingFile implements GrowingFile {
     this.#syncFolder = syncFolder;
   }
 
-  write(bytes: Uint8Array, done: Done): void {
+  write(bytes: Uint8Array, onWritten: Done): void {
+    const done = trackWrite(onWritten);
     writeAll(this.#descriptor, this.#length, bytes, (error) => {
       if (error) return done(this.#toDiskError(error, this.#name));
       this.#length += bytes.length;
@@ -214,7 +218,8 @@ export class NodeGrowingFile implements GrowingFile {
     });
   }
 
-  commit(name: string, done: Done): void {
+  commit(name: string, onCommitted: Done): void {
+    const done = trackWrite(onCommitted);
     const fail = (error: NodeJS.ErrnoException): void =>
       fs.unlink(this.#path(this.#name), () => done(this.#toDiskError(error, name)));
     fs.fsync(this.#descriptor, (syncError) => {

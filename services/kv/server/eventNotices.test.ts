@@ -38,6 +38,7 @@ describe('a server event', () => {
     [stalled, 'stood still for about 1200 ms'],
     [{ type: 'diskChanged', disk: 'full' }, 'no room'],
     [{ type: 'diskChanged', disk: 'stalled' }, 'has not answered'],
+    [{ type: 'diskChanged', disk: 'stalled', cause: 'threadPool' }, 'UV_THREADPOOL_SIZE'],
     [{ type: 'diskChanged', disk: 'ok' }, 'serves again'],
     [{ type: 'clockJumped', ms: -7_200_000 }, 'jumped by -7200000 ms'],
     [{ type: 'clockApart', ms: -7_200_000 }, 'is 7200000 ms behind the others'],

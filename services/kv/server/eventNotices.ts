@@ -67,13 +67,16 @@ export class EventNotices {
  */
 function kindOf(event: RaftEvent): string {
   if (event.type === 'membersChanged') return `members at ${event.status.membersIndex}`;
-  return event.type === 'diskChanged' ? `disk ${event.disk}` : event.type;
+  return event.type === 'diskChanged' ? `disk ${event.cause ?? event.disk}` : event.type;
 }
 
 const diskLines = {
   ok: 'the disk serves again',
   full: 'the disk has no room: writes are refused until there is some; make room',
   stalled: 'the disk has not answered for an election timeout; look for what keeps it busy',
+  threadPool:
+    "writes wait for Node's thread pool, which other work of this process occupies (crypto, " +
+    'zlib, files or DNS); run less of it at once, or raise UV_THREADPOOL_SIZE',
 } as const;
 
 function clockLine(aheadMs: number): string {
@@ -84,7 +87,7 @@ function clockLine(aheadMs: number): string {
 function lineOf(event: RaftEvent): string | undefined {
   switch (event.type) {
     case 'diskChanged':
-      return diskLines[event.disk];
+      return diskLines[event.cause ?? event.disk];
     case 'stalled':
       return `the process stood still for about ${event.ms} ms; give it more CPU or memory`;
     case 'clockJumped': {
