@@ -21,7 +21,7 @@ async function stallWith(block: (folder: string) => () => void): Promise<RaftEve
   await bootstrapServer(member);
   const server = createServer({
     ...member,
-    stateMachine: fromReducer({ initial: 0, apply: (state, _: number) => ({ state, result: 0 }) }),
+    stateMachine: fromReducer({ initial: 0, apply: (_, state: number) => ({ state, result: 0 }) }),
     transport: memoryNetwork({ defer: (run) => systemClock().defer(run) }).transport('s1'),
   });
   onTestFinished(async () => {

@@ -23,7 +23,7 @@ function setUp() {
     const error = Object.assign(new Error(result), { code: result });
     lookups
       .splice(index, 1)[0]!
-      .done(/^E/u.test(result) ? error : [{ address: result, family: 4 }]);
+      .done(result.startsWith('E') ? error : [{ address: result, family: 4 }]);
   };
   const resolveTo = (host: string, result: string, afterMs = 0) => {
     const resolved = resolve(host);
