@@ -186,7 +186,7 @@ export class ServerActor {
       stallMs: this.#settings.electionTimeoutMaxMs,
       send: ({ to, message }) => transport.send(to, 0, message),
       post: (event) => this.#mailbox.post(event),
-      onConditionChange: (disk) => this.#emit({ type: 'diskChanged', disk }),
+      onConditionChange: (change) => this.#emit({ type: 'diskChanged', ...change }),
     });
     this.#snapshots = new Snapshots({
       store,

@@ -103,6 +103,8 @@ export interface Disk {
   replace(name: string, bytes: Uint8Array, done: Done): void;
   /** Removes a file durably, by also syncing the folder. */
   remove(name: string, done: Done): void;
+  /** Whether writes wait because other work of the process occupies the threads that do I/O. */
+  isThreadPoolBusy?(): boolean;
 }
 
 /** The error of `Disk.prepare` when another store holds the folder lock. */

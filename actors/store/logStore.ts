@@ -190,6 +190,8 @@ export interface LogStore {
   compact(index: number): void;
   /** Checks for free space again. Always reports the result through `StoreListener.room`. */
   findRoom(): void;
+  /** Whether writes wait because other work of the process occupies the threads that do I/O. */
+  isThreadPoolBusy?(): boolean;
   /**
    * Calls back once all queued writes are durable or have failed, and all files are closed.
    * Abandons snapshot writers and closes snapshot readers. Idempotent; every call gets its

@@ -4,6 +4,7 @@
  */
 import { connect } from 'node:net';
 import type { Address } from '../../actors/transport/address.js';
+import { lookup } from '../../actors/transport/tcp/nodeHostResolver.js';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
 
@@ -40,7 +41,7 @@ function exchange(
   return new Promise((resolve, reject) => {
     const parser = new ReplyParser();
     let isSent = false;
-    const socket = connect(address);
+    const socket = connect({ ...address, lookup });
     const fail = (reason: string): void => {
       clearTimeout(timer);
       socket.destroy();

@@ -73,7 +73,7 @@ export function inspectGroups(
   readdir(join(folder, 'groups'), (listError, names) => {
     // Errors about the folder itself are reported when the first group is inspected.
     if (['ENOENT', 'ENOTDIR'].includes(listError?.code ?? '')) return done(undefined, []);
-    if (listError !== null) return done(listError, []);
+    if (listError) return done(listError, []);
     const numbers = names.map(Number).filter((number) => number >= 2 && number <= groupNumberMax);
     const groups: GroupFolder[] = [];
     const inspectNext = (): void => {

@@ -171,6 +171,10 @@ class WalStore implements LogStore {
     this.#log?.compaction.compact(index);
   }
 
+  isThreadPoolBusy(): boolean {
+    return this.#disk.isThreadPoolBusy?.() ?? false;
+  }
+
   findRoom(): void {
     if (this.#failure === undefined && !this.#isClosed) this.#log?.checkSpace();
   }
