@@ -3,6 +3,8 @@
  * with and without defects. Porcupine checks a history of that size in 0.15 s. The baseline is one
  * pass over the operations in call order.
  */
+
+import { maxOf, minOf } from '../machines/arrays.js';
 import { checkLinearizable } from '../sim/linearizability/checkLinearizable.js';
 import { kv } from '../sim/linearizability/kv.js';
 import { type KvHistoryOptions, kvHistory } from '../sim/linearizability/kvHistory.js';
@@ -41,9 +43,9 @@ export async function run(print: Print): Promise<boolean> {
     const timings = seeds.map((seed) => measure({ ...options, seed }));
     const times = timings.map(({ ms }) => ms);
     const undecided = timings.filter(({ verdict }) => verdict === 'undecided').length;
-    if (undecided > 0 || Math.max(...times) > targetMs) isMet = false;
+    if (undecided > 0 || maxOf(times) > targetMs) isMet = false;
     const ratio = median(timings.map(({ ms, onePassMs }) => ms / onePassMs));
-    const figures = [Math.min(...times), median(times), Math.max(...times), ratio];
+    const figures = [minOf(times), median(times), maxOf(times), ratio];
     return [name, ...figures.map(formatNumber), `${undecided}`];
   });
   const header = ['', 'min', 'median', 'max', 'times one pass', 'undecided'];

@@ -1,4 +1,5 @@
 /** Formats text tables, with text aligned left and numbers aligned right. */
+import { maxOf } from '../machines/arrays.js';
 
 /** Prints one line of output. */
 export type Print = (line: string) => void;
@@ -8,9 +9,7 @@ type Row = readonly string[];
 /** Returns the lines of a table. Every row must have as many cells as `header`. */
 export function tableLines(header: Row, rows: readonly Row[]): string[] {
   const allRows = [header, ...rows];
-  const widths = header.map((_, column) =>
-    Math.max(...allRows.map((row) => (row[column] ?? '').length)),
-  );
+  const widths = header.map((_, column) => maxOf(allRows.map((row) => (row[column] ?? '').length)));
   const formatRow = (row: Row) =>
     row.map((cell, column) => align(cell, widths[column]!)).join('  ');
   const rule = widths.map((width) => '-'.repeat(width)).join('  ');

@@ -5,6 +5,8 @@
  * calls the machine's `transition` directly, as an actor does. `stepper.test.ts` checks that both
  * behave the same.
  */
+
+import { pushAll } from './arrays.js';
 import type { ServerEvent, ServerInput } from './context.js';
 import type { Effect } from './effects.js';
 import { patchContext } from './patchContext.js';
@@ -37,7 +39,7 @@ export function createStepper(
   let effects: Effect[] = [];
   const scope = inertScope(machine, input, (action) => {
     if (action.type !== 'perform') return;
-    effects.push(...(action.params as { effects: readonly Effect[] }).effects);
+    pushAll(effects, (action.params as { effects: readonly Effect[] }).effects);
   });
   let snapshot = machine.getInitialSnapshot(scope, input) as ServerSnapshot;
   if (snapshot.status === 'error') throw snapshot.error;

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { minOf } from '../machines/arrays.js';
 
 /** Reads a file of one cgroup by name. Returns an empty string if it does not exist. */
 export type CgroupFileReader = (name: string) => string;
@@ -20,7 +21,7 @@ export function lowestCgroupLimit(
   const limits = cgroupFolders(controller, root).flatMap(
     (folder) => readLimit((name) => readFileOrEmpty(path.join(root, folder, name))) ?? [],
   );
-  return limits.length === 0 ? undefined : Math.min(...limits);
+  return limits.length === 0 ? undefined : minOf(limits);
 }
 
 /**

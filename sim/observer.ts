@@ -71,7 +71,9 @@ export class Observer {
 
   /** The coverage counters of all invariants. */
   get sometimes(): Record<string, number> {
-    return Object.assign({}, ...this.#checkers.map(({ watch }) => watch.sometimes));
+    return Object.fromEntries(
+      this.#checkers.flatMap(({ watch }) => Object.entries(watch.sometimes ?? {})),
+    );
   }
 
   stepped(server: EventSource, step: ServerStep): void {

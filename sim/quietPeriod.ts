@@ -1,5 +1,6 @@
 /** The quiet period at the end of a run: no new faults start, and liveness is checked. */
 
+import { maxOf } from '../machines/arrays.js';
 import { changeState } from '../machines/change.js';
 import type { ServerContext } from '../machines/context.js';
 import { proposal, type ServerId } from '../machines/entry.js';
@@ -100,7 +101,7 @@ const uncommittedCount = (context: ServerContext | undefined): number =>
   context === undefined ? 0 : context.log.lastIndex - context.commitIndex;
 
 function highestCommit(hosts: readonly Host<any, any>[]): number {
-  return Math.max(...hosts.map(({ actor }) => actor?.snapshot?.context.commitIndex ?? 0));
+  return maxOf(hosts.map(({ actor }) => actor?.snapshot?.context.commitIndex ?? 0));
 }
 
 function isJoint(hosts: readonly Host<any, any>[]): boolean {

@@ -1,5 +1,6 @@
 /** A simulated server as faults and clients see it, and the selection of fault targets. */
 import type { ServerActor } from '../actors/serverActor.js';
+import { maxOf } from '../machines/arrays.js';
 import type { ServerId } from '../machines/entry.js';
 import { roleOf } from '../machines/server.js';
 import type { DiskImage } from './disks/diskRules.js';
@@ -70,7 +71,7 @@ function roleOfServer({ actor }: SimulatedServer): string | undefined {
 function mostUpToDate<S extends SimulatedServer>(servers: readonly S[]): S[] {
   const followers = followersOf(servers);
   const lastIndex = ({ actor }: S) => actor!.snapshot!.context.log.lastIndex;
-  const longest = Math.max(...followers.map(lastIndex));
+  const longest = maxOf(followers.map(lastIndex));
   return followers.filter((server) => lastIndex(server) === longest);
 }
 

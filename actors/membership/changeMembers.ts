@@ -2,6 +2,8 @@
  * The caller's side of a membership change: sends the request to the leader, retries it if it is
  * lost, and waits until the final configuration is committed.
  */
+
+import { maxOf } from '../../machines/arrays.js';
 import type { RequestPort } from '../client/sessionClient.js';
 import { encodeChange, type MembersChange, type MembersReport } from '../membersFormat.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
@@ -179,7 +181,7 @@ class PendingChange {
 /** Returns a view of the log of whichever server has the highest commit index. */
 export function mostAdvancedLog(servers: () => readonly ServerActor[]): ChangeLog {
   const highest = (valueOf: (server: ServerActor) => number) =>
-    Math.max(0, ...servers().map(valueOf));
+    maxOf([0, ...servers().map(valueOf)]);
   return {
     members() {
       const commitIndex = highest((server) => server.commitIndex);

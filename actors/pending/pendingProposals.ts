@@ -3,6 +3,8 @@
  * settles it: `done` if it is the proposed entry, otherwise `notDone`. After a timeout the outcome
  * is `unknown` (§8).
  */
+
+import { pushAll } from '../../machines/arrays.js';
 import type { Entry } from '../../machines/entry.js';
 import { type EntryOutcome, notDone, type SettleCallback, unknown } from '../outcome.js';
 import type { Cancel, Clock } from '../time/clock.js';
@@ -80,7 +82,7 @@ export class PendingProposals {
       const chain = oldestFirst(latest);
       const kept = chain.filter((pending) => !matches(pending));
       if (kept.length === chain.length) continue;
-      removed.push(...chain.filter(matches));
+      pushAll(removed, chain.filter(matches));
       this.#byIndex.take(latest.index);
       let earlier: PendingProposal | undefined;
       for (const pending of kept) earlier = { ...pending, earlier };

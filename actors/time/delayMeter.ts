@@ -6,6 +6,7 @@
  * machine. Without it, a follower would not notice that a leader with megabytes to copy is starved
  * of CPU, and would start an election.
  */
+import { minOf } from '../../machines/arrays.js';
 
 export interface MeasuredDelays {
   readonly syncMs: number;
@@ -65,7 +66,7 @@ export class DelayMeter {
 
   get #contentionMs(): number {
     if (this.#loadSamples.length < loadSampleCount) return 0;
-    return Math.max(0, Math.min(...this.#loadSamples) - normalCpuLoad) * delayPerTaskMs;
+    return Math.max(0, minOf(this.#loadSamples) - normalCpuLoad) * delayPerTaskMs;
   }
 
   #reportIfChanged(): void {

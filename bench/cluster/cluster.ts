@@ -5,6 +5,7 @@
  * workloads in alternating rounds. All targets are ratios within one run.
  */
 import { sleep } from '../../cli/polling.js';
+import { maxOf } from '../../machines/arrays.js';
 import { processCpuSeconds, residentBytes } from '../cpuTime.js';
 import { etcdVersion } from '../harness/etcdCluster.js';
 import { makeBenchFolder } from '../harness/processes.js';
@@ -85,7 +86,7 @@ async function compareContenders(
       print(`Other processes used ${formatNumber(otherCores)} cores: repeat on a quiet machine.`);
     }
     const missed = ratios.flatMap((ratio) => ratio.missed ?? []);
-    if (Math.max(...megabytes) < idleMegabytesMax) return missed;
+    if (maxOf(megabytes) < idleMegabytesMax) return missed;
     return [`missed: an idle server takes ${idleMegabytesMax} MB or more`, ...missed];
   } finally {
     for (const contender of contenders) await contender.cluster.killAll();

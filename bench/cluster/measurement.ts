@@ -1,4 +1,6 @@
 /** The systems that the cluster benchmark compares, and the measurement of their performance. */
+
+import { maxOf, minOf } from '../../machines/arrays.js';
 import { machineCpuSeconds, processCpuSeconds } from '../cpuTime.js';
 import { EtcdCluster, etcdCall } from '../harness/etcdCluster.js';
 import type { ProcessCluster } from '../harness/processCluster.js';
@@ -211,8 +213,8 @@ function tableCells(measurements: readonly Measurement[]): string[] {
   const speeds = measurements.map((round) => round.operationsPerSecond);
   const figures = [
     medians.operationsPerSecond,
-    Math.min(...speeds),
-    Math.max(...speeds),
+    minOf(speeds),
+    maxOf(speeds),
     medians.p50Ms,
     medians.p99Ms,
     medians.serverCores,

@@ -5,6 +5,7 @@
 import { constants, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
+import { maxOf } from '../../machines/arrays.js';
 import { spawnLogged } from '../harness/processes.js';
 
 /** A time interval, in fractional ms since the Unix epoch. */
@@ -40,7 +41,7 @@ const clockSampleCount = 10;
  * used.
  */
 export function wallClockOffsetMs(): number {
-  return Math.max(...Array.from({ length: clockSampleCount }, offsetAtNextTick));
+  return maxOf(Array.from({ length: clockSampleCount }, offsetAtNextTick));
 }
 
 function offsetAtNextTick(): number {
@@ -154,5 +155,5 @@ export function parseFlushCounts(diskstats: string): Map<string, number> {
 
 /** Returns the number of flush requests that the busiest disk received between two samples. */
 export function flushesBetween(before: FlushCounts, after: FlushCounts): number {
-  return Math.max(0, ...[...after].map(([disk, count]) => count - (before.get(disk) ?? 0)));
+  return maxOf([0, ...[...after].map(([disk, count]) => count - (before.get(disk) ?? 0))]);
 }

@@ -24,6 +24,7 @@
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { pushAll } from '../../machines/arrays.js';
 import { keepBenchFolder, makeBenchFolder } from '../harness/processes.js';
 import { runCase } from './cases/caseRun.js';
 import { killCases } from './cases/killCases.js';
@@ -53,8 +54,9 @@ async function main(args: readonly string[]): Promise<number> {
   for (const name of options.runs) {
     print(`== ${name}`);
     try {
-      violations.push(
-        ...(await runScenario(name, options, folder)).map((line) => `${name}: ${line}`),
+      pushAll(
+        violations,
+        (await runScenario(name, options, folder)).map((line) => `${name}: ${line}`),
       );
     } catch (error) {
       violations.push(`${name}: ${(error as Error).message}`);

@@ -3,6 +3,8 @@
  * before the kill to 1.5 s after it. The rows are also stored as JSON Lines, so the plot can be
  * redrawn.
  */
+
+import { maxOf } from '../../machines/arrays.js';
 import { median, percentile } from '../percentile.js';
 import type { PlotTheme } from '../plotTheme.js';
 import { countsPerBin, type Gap, gapMs } from './gaps.js';
@@ -98,7 +100,7 @@ export function plotKills(kills: readonly KillRow[], theme: PlotTheme): string {
 function captionsOf(kills: readonly KillRow[]) {
   const gaps = kills.map(({ gap }) => gapMs(gap));
   const medianMs = gaps.length === 0 ? 0 : median(gaps);
-  const longestMs = Math.max(0, ...gaps);
+  const longestMs = maxOf([0, ...gaps]);
   const times = kills.length === 1 ? 'once' : `${kills.length} times`;
   return {
     title: `kill -9 of the leader, ${times}`,

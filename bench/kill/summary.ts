@@ -1,4 +1,6 @@
 /** Formats the kill test's output: a line per round, and a final summary. */
+
+import { maxOf } from '../../machines/arrays.js';
 import { tableLines } from '../table.js';
 import { type Gap, gapMs } from './gaps.js';
 import type { AppendHistory } from './history.js';
@@ -25,7 +27,7 @@ export function roundLine({ round, longest }: RoundGaps, count: number): string 
 
 export function summaryLines(history: AppendHistory, gaps: readonly RoundGaps[]): string[] {
   const medianMs = medianGapMs(gaps);
-  const stallMs = Math.max(0, ...gaps.map(({ round }) => round.stallMs));
+  const stallMs = maxOf([0, ...gaps.map(({ round }) => round.stallMs)]);
   const limits = `median below ${medianMsMax}, none above ${longestMsMax}`;
   return [
     ...outcomeLines(history),

@@ -10,6 +10,7 @@ import { basename, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { compiledMainPath } from '../../cli/managedProcess.js';
+import { minOf } from '../../machines/arrays.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';
@@ -41,7 +42,7 @@ export async function run(print: Print, megabytes = defaultMegabytes) {
   const times = bestRuns.map(({ seconds }) => seconds);
   const [oneWorker, twoWorkers, naiveOneWorker, naiveTwoWorkers, ...baselines] = times;
   const speedUps = [oneWorker! / twoWorkers!, naiveOneWorker! / naiveTwoWorkers!];
-  const bestBaseline = Math.min(...baselines);
+  const bestBaseline = minOf(baselines);
   const baselineRatios = [bestBaseline / twoWorkers!, bestBaseline / naiveTwoWorkers!];
   const target = speedUpMin(megabytes);
   const timesAsFast = (ratios: number[]) =>

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { compiledMainPath } from '../../cli/managedProcess.js';
+import { maxOf } from '../../machines/arrays.js';
 import { makeBenchFolder, spawnLogged } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
 import { GeneratedText } from './generatedText.js';
@@ -62,7 +63,7 @@ export async function run(print: Print, megabytesMax = Infinity) {
     writeFileSync(picturePath, plotMemory(series, limitMb));
     print(`  ${picturePath} was drawn`);
   }
-  const peakMb = Math.max(...series.flatMap(({ points }) => points.map(({ worker }) => worker)));
+  const peakMb = maxOf(series.flatMap(({ points }) => points.map(({ worker }) => worker)));
   print(`  at most ${formatNumber(peakMb)} MB (target: ${limitMb})`);
   return peakMb <= limitMb;
 }
@@ -101,7 +102,7 @@ export class PeakMemoryMonitor {
     clearInterval(this.#timer);
     const processBytes = this.#peakBytes.get(this.#pid) ?? 0;
     this.#peakBytes.delete(this.#pid);
-    return { processBytes, childBytes: Math.max(0, ...this.#peakBytes.values()) };
+    return { processBytes, childBytes: maxOf([0, ...this.#peakBytes.values()]) };
   }
 
   #sample(): void {

@@ -1,5 +1,6 @@
 /** Benchmarks sharding: throughput of several groups, cost of a move, and size of a rebalance. */
 import { sleep } from '../../cli/polling.js';
+import { maxOf } from '../../machines/arrays.js';
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
 import { keySlot, slotCount } from '../../services/kv/store/keySlot.js';
 import { subtractRange } from '../../services/shardable/shardRanges.js';
@@ -142,14 +143,14 @@ async function openGroupLoad(cluster: RaftchartCluster, outstanding: number): Pr
 
 /** Combines the results of concurrent loads. Latencies are those of the slowest. */
 function combineResults(results: readonly LoadResult[]): LoadResult {
-  const maxOf = (field: keyof LoadResult) => Math.max(...results.map((result) => result[field]));
+  const largest = (field: keyof LoadResult) => maxOf(results.map((result) => result[field]));
   return {
     operations: results.reduce((sum, { operations }) => sum + operations, 0),
-    seconds: maxOf('seconds'),
+    seconds: largest('seconds'),
     // All loads run in this process, so each reports the CPU time of all.
-    cpuSeconds: maxOf('cpuSeconds'),
-    p50Ms: maxOf('p50Ms'),
-    p99Ms: maxOf('p99Ms'),
+    cpuSeconds: largest('cpuSeconds'),
+    p50Ms: largest('p50Ms'),
+    p99Ms: largest('p99Ms'),
   };
 }
 

@@ -8,6 +8,7 @@ import { ClusterPoller } from '../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../cli/freePorts.js';
 import type { ManagedProcess } from '../../cli/managedProcess.js';
 import { waitFor } from '../../cli/polling.js';
+import { maxOf } from '../../machines/arrays.js';
 import type { Settings } from '../../machines/settings.js';
 import { foundKvServer } from '../../services/kv/nodeKvFolder.js';
 import type { KvServerOptions } from '../../services/kv/server/kvServerOptions.js';
@@ -93,7 +94,7 @@ export class MonitoredServer {
   snapshotBytes(): number {
     const { folder } = this.options;
     const names = readdirSync(folder).filter((name) => parseSnapshotFileName(name) !== undefined);
-    return Math.max(0, ...names.map((name) => statSync(join(folder, name)).size));
+    return maxOf([0, ...names.map((name) => statSync(join(folder, name)).size)]);
   }
 
   /** Suspends or resumes the process. */

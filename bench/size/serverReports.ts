@@ -3,6 +3,7 @@
  * ms since the Unix epoch, so they are comparable between processes.
  */
 import type { Status } from '../../actors/observing/status.js';
+import { maxOf } from '../../machines/arrays.js';
 import { percentile } from '../percentile.js';
 
 /** Interval at which a server samples its event-loop delay. */
@@ -72,7 +73,7 @@ export function firstTimeWhen(
 /** Returns the peak resident memory in [fromMs, toMs], in bytes. */
 export function peakMemoryWithin(reports: Reports, fromMs: number, toMs: number): number {
   const inRange = reports.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
-  return Math.max(0, ...inRange.map(({ rssBytes }) => rssBytes));
+  return maxOf([0, ...inRange.map(({ rssBytes }) => rssBytes)]);
 }
 
 /** Returns when a follower first applied its leader's last reported commit index, if ever. */

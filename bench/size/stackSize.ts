@@ -7,6 +7,7 @@ import { cpSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
+import { pushAll } from '../../machines/arrays.js';
 import { type Load, runAndClose } from '../cluster/closedLoop.js';
 import { makeBenchFolder } from '../harness/processes.js';
 import { formatNumber, type Print, tableLines } from '../table.js';
@@ -33,8 +34,8 @@ export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
   for (const fault of faults) {
     const trial = await JoinTrial.start(servers, fault, keys);
     try {
-      missedTargets.push(...(await trial.join(print)));
-      if (fault === 'none') missedTargets.push(...(await trial.snapshot(print)));
+      pushAll(missedTargets, await trial.join(print));
+      if (fault === 'none') pushAll(missedTargets, await trial.snapshot(print));
     } finally {
       await trial.end();
     }

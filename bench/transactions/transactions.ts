@@ -3,6 +3,8 @@
  * checks fairness under contention. Both systems have three servers on this machine and the same
  * disk, and run in alternating rounds.
  */
+
+import { maxOf, minOf, pushAll } from '../../machines/arrays.js';
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
 import { keySlot } from '../../services/kv/store/keySlot.js';
 import { type Load, runAndClose } from '../cluster/closedLoop.js';
@@ -59,7 +61,7 @@ export async function run(print: Print): Promise<boolean> {
       const header = ['', 'per second', 'against', 'per second', 'ratio', 'at least'];
       for (const line of tableLines(header, rows)) print(line);
       print('');
-      missed.push(...(await measureContention(cluster.clientPorts, print)));
+      pushAll(missed, await measureContention(cluster.clientPorts, print));
       for (const line of missed) print(line);
       return missed.length === 0;
     } finally {
@@ -224,11 +226,11 @@ async function measureContention(ports: readonly number[], print: Print): Promis
   );
   const counts = results.map(({ count }) => count);
   const total = counts.reduce((sum, count) => sum + count, 0);
-  const longest = Math.max(...results.map(({ longestMs }) => longestMs));
+  const longest = maxOf(results.map(({ longestMs }) => longestMs));
   print(
     `${contendingClients} clients write two of ${hotKeyCount} keys at a time: ` +
-      `${formatNumber(total / (contentionMs / 1_000))} per second; ${Math.min(...counts)} to ` +
-      `${Math.max(...counts)} per client; the longest wait was ${formatNumber(longest)} ms`,
+      `${formatNumber(total / (contentionMs / 1_000))} per second; ${minOf(counts)} to ` +
+      `${maxOf(counts)} per client; the longest wait was ${formatNumber(longest)} ms`,
   );
   return counts.includes(0) ? ['missed: a client completed no transaction'] : [];
 }

@@ -68,8 +68,8 @@ describe('a map that emits after it has returned', () => {
 
 describe('an app', () => {
   it.each([
-    ['map --app ./never.js', /a module awaits what never comes/u],
-    ['map --app ./neverLoads.js', /a module awaits what never comes/u],
+    ['map --app ./never.js', /a module awaits a promise that never settles/u],
+    ['map --app ./neverLoads.js', /a module awaits a promise that never settles/u],
     ['run --out none --app ./broken.js words', /Unexpected token '=' \(.*broken\.js:2\)/u],
     ['run --out none --app ./imports.js words', /Unexpected token '=' \(.*broken\.js:2\)/u],
   ])('that fails is reported in one line: %s', async (args, line) => {

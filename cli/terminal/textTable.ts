@@ -1,4 +1,5 @@
 /** Formats text in aligned columns. */
+import { maxOf } from '../../machines/arrays.js';
 
 export interface Column {
   readonly title: string;
@@ -11,7 +12,7 @@ export function textTable(
   rows: readonly (readonly string[])[],
 ): string[] {
   const lines = [columns.map(({ title }) => title), ...rows];
-  const widths = columns.map((_, i) => Math.max(...lines.map((cells) => cells[i]!.length)));
+  const widths = columns.map((_, i) => maxOf(lines.map((cells) => cells[i]!.length)));
   const padded = (cell: string, i: number): string =>
     columns[i]!.align === 'left' ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!);
   return lines.map((cells) => cells.map(padded).join('  ').trimEnd());

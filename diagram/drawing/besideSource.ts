@@ -1,4 +1,6 @@
 /** Draws a chart next to its source code, with the same names in the same colours in both. */
+
+import { maxOf } from '../../machines/arrays.js';
 import { type Chart, statesOf } from '../chart.js';
 import { escapeXml } from '../escaping.js';
 
@@ -24,7 +26,7 @@ export function besideSource({ title, source, chart, svg }: BesideSourceOptions)
   const { inner, width, height } = parseSvg(svg);
   const sourceHeight = lines.length * lineHeight;
   const scale = Math.min(1, sourceHeight / height);
-  const sourceWidth = Math.ceil(Math.max(...lines.map(({ length }) => length)) * letterWidth);
+  const sourceWidth = Math.ceil(maxOf(lines.map(({ length }) => length)) * letterWidth);
   const left = margin + sourceWidth + margin;
   const totalWidth = Math.ceil(left + width * scale + margin);
   const totalHeight = Math.ceil(Math.max(sourceHeight, height * scale) + 2 * margin);

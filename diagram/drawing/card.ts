@@ -1,4 +1,6 @@
 /** Lays out the card of a state: its name, its properties, and its table of transitions. */
+
+import { maxOf } from '../../machines/arrays.js';
 import type { ChartState, ChartTransition } from '../chart.js';
 import { notesOf, propertiesOf, takenLengthMax, takenText } from '../descriptions.js';
 import { type Card, lineHeight, nameFontSize, type PlacedLine, textFontSize } from './drawing.js';
@@ -77,7 +79,7 @@ function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
         texts.push(leftAligned(line, starts[column]!, y + 11 + i * lineHeight));
       });
     });
-    const height = lineHeight * Math.max(...cells.map((lines) => lines.length));
+    const height = lineHeight * maxOf(cells.map((lines) => lines.length));
     if (isNeverTaken) neverTaken.push([y - 2, height]);
     y += height;
   }

@@ -4,6 +4,7 @@
  * The viewer's fonts are unknown at layout time. All text except state names therefore uses a
  * monospace font, and `characterWidth` assumes the widest common one, so that text is not clipped.
  */
+import { maxOf } from '../../machines/arrays.js';
 
 /** The role of a span of text. The theme gives each a colour. */
 export type Tone = 'name' | 'event' | 'guard' | 'rule' | 'target' | 'hint' | 'never';
@@ -39,7 +40,7 @@ export function widthOf(line: TextLine, fontSize: number): number {
 
 /** Returns the width of the widest line, or 0 if there is none. */
 export function widthOfAll(lines: readonly TextLine[], fontSize: number): number {
-  return Math.max(0, ...lines.map((line) => widthOf(line, fontSize)));
+  return maxOf([0, ...lines.map((line) => widthOf(line, fontSize))]);
 }
 
 /** Wraps a line at `lengthMax` characters: between spans, or inside a span that is too long. */

@@ -4,6 +4,7 @@
  * row, longer ones lower. The root's own transitions are in a table at the bottom.
  */
 
+import { maxOf, minOf } from '../../machines/arrays.js';
 import { type Chart, statesOf } from '../chart.js';
 import { cardOf, plainCardOf } from './card.js';
 import {
@@ -33,12 +34,12 @@ export function rowLayout(chart: Chart): Drawing {
   const steps = [...mainEdges(chart, edges)];
   const loops = edges.filter(({ from, to }) => from === to);
   const others = edges.filter((edge) => !steps.includes(edge) && !loops.includes(edge));
-  const width = Math.max(0, ...chart.states.map((state) => plainCardOf(state).width));
+  const width = maxOf([0, ...chart.states.map((state) => plainCardOf(state).width)]);
   const loopHeights = loops.map(
     (edge) => loopHeight + linesOfLoop(edge, width).length * lineHeight,
   );
   const stepHeights = steps.map((edge) => linesOfStep(edge).length * lineHeight);
-  const top = margin + Math.max(startHeight, ...loopHeights, ...stepHeights);
+  const top = margin + maxOf([startHeight, ...loopHeights, ...stepHeights]);
   const states = rowOf(chart, steps, width, top);
   const boxOf = (id: string) => states.find(({ state }) => state.id === id)!.box;
   const start = initialEdgesOf(chart, boxOf);
@@ -49,10 +50,10 @@ export function rowLayout(chart: Chart): Drawing {
     ...placeLanes(others, states),
   ];
   const bottoms = [...states.map(({ box }) => box.y + box.height), ...placed.map(bottomOf)];
-  const all = [...states, ...rootBoxOf(chart, Math.max(0, ...bottoms) + margin)];
+  const all = [...states, ...rootBoxOf(chart, maxOf([0, ...bottoms]) + margin)];
   return {
-    width: Math.max(0, ...all.map(({ box }) => box.x + box.width)) + margin,
-    height: Math.max(0, ...bottoms, ...all.map(({ box }) => box.y + box.height)) + margin,
+    width: maxOf([0, ...all.map(({ box }) => box.x + box.width)]) + margin,
+    height: maxOf([0, ...bottoms, ...all.map(({ box }) => box.y + box.height)]) + margin,
     states: all,
     dots: start.map(({ route }) => route[0]!),
     edges: placed,
@@ -66,7 +67,7 @@ function rowOf(
   top: number,
 ): readonly PlacedState[] {
   const cards = chart.states.map((state) => plainCardOf(state, width));
-  const height = Math.max(0, ...cards.map((card) => card.height));
+  const height = maxOf([0, ...cards.map((card) => card.height)]);
   const labelWidth = widthOfAll(steps.flatMap(linesOfStep), textFontSize);
   const pitch = width + Math.max(gapMin, labelWidth + arrowPadding);
   return chart.states.map((state, index) => {
@@ -137,7 +138,7 @@ function initialEdgesOf(chart: Chart, boxOf: (id: string) => Box): readonly Plac
 }
 
 function bottomOf({ route }: PlacedEdge): number {
-  return Math.max(...route.map(({ y }) => y));
+  return maxOf(route.map(({ y }) => y));
 }
 
 const laneLabelGap = 5;
@@ -163,7 +164,7 @@ function placeLanes(edges: readonly Edge[], row: readonly PlacedState[]): readon
     const above = [...laneBottoms]
       .filter(([other]) => areOverlapping(lane, other))
       .map(([, y]) => y);
-    const top = Math.max(rowBottom(row), ...above) + laneGap;
+    const top = maxOf([rowBottom(row), ...above]) + laneGap;
     const lowerLanes = lanes.slice(i + 1);
     const crossingXs = lowerLanes.flatMap((other) => [
       portOf(other, 'left'),
@@ -178,7 +179,7 @@ function placeLanes(edges: readonly Edge[], row: readonly PlacedState[]): readon
 
 function laneOf(edge: Edge, row: readonly PlacedState[]): Lane {
   const indexes = [edge.from, edge.to].map((id) => row.findIndex(({ state }) => state.id === id));
-  return { edge, left: Math.min(...indexes), right: Math.max(...indexes) };
+  return { edge, left: minOf(indexes), right: maxOf(indexes) };
 }
 
 function spanOf({ left, right }: Lane): number {
@@ -190,7 +191,7 @@ function areOverlapping(a: Lane, b: Lane): boolean {
 }
 
 function rowBottom(row: readonly PlacedState[]): number {
-  return Math.max(...row.map(({ box }) => box.y + box.height));
+  return maxOf(row.map(({ box }) => box.y + box.height));
 }
 
 /**

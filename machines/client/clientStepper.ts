@@ -1,5 +1,6 @@
 /** Runs the client statechart synchronously: each event returns its effects. */
 import { createActor } from 'xstate';
+import { pushAll } from '../arrays.js';
 import { clientMachine } from './client.js';
 import type { ClientContext, ClientEffect, ClientEvent, ClientSettings } from './clientContext.js';
 
@@ -19,7 +20,7 @@ export function createClientStepper(
 ): ClientStepper {
   let effects: ClientEffect[] = [];
   const perform = (_: unknown, params: { effects: readonly ClientEffect[] }) => {
-    effects.push(...params.effects);
+    pushAll(effects, params.effects);
   };
   const actor = createActor(machine.provide({ actions: { perform } }), { input: settings }).start();
   return {

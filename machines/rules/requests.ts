@@ -2,6 +2,8 @@
  * Client rules for requests. Commands are sent in submission order, and retried with the same
  * session and sequence until they have a result (§8, thesis §6.3).
  */
+
+import { minOf } from '../arrays.js';
 import type {
   CallOutcome,
   ClientContext,
@@ -134,10 +136,10 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
   const retriesById = new Map(retries.map((request) => [request.number, request]));
   const inFlight = remaining.inFlight.map((request) => retriesById.get(request.number) ?? request);
   const updated = { ...remaining, inFlight };
-  const nextMs = Math.min(
+  const nextMs = minOf([
     ...inFlight.map((request) => Math.min(request.dueMs, request.deadlineMs)),
     ...remaining.waiting.map(({ deadlineMs }) => deadlineMs),
-  );
+  ]);
   return sendWaiting(updated, atMs, [
     ...expired.map((request) => settleEffect(request.number, timedOut(client, request))),
     ...retries.flatMap((request) => sendEffects(client, request, firstUnacknowledged(updated))),

@@ -1,5 +1,6 @@
 /** Computes the quiet period: the time that an undisturbed cluster gets to make progress. */
 import type { WalLimits } from '../../actors/store/wal/walLimits.js';
+import { maxOf } from '../../machines/arrays.js';
 import type { Schedule } from '../../sim/schedule.js';
 
 /** The base period, ten election timeouts, in ms. */
@@ -27,7 +28,7 @@ export function quietMsOf(schedule: SpeedFactors): number {
 /** Returns the time that the slowest disk may need to save a vote, in ms. */
 function voteSaveMs({ slowDisksMs = [], segmentRecordsMax }: SpeedFactors): number {
   // Creating a segment before the write costs two more fsyncs.
-  return (segmentRecordsMax === undefined ? 1 : 3) * Math.max(0, ...slowDisksMs);
+  return (segmentRecordsMax === undefined ? 1 : 3) * maxOf([0, ...slowDisksMs]);
 }
 
 /** Whether each entry is sent only after the previous one is on a slow disk. */
@@ -36,6 +37,6 @@ function isStopAndWait({ slowDisksMs = [], settings = {} }: SpeedFactors): boole
   return (
     messagesInFlightMax === 1 &&
     (entriesPerMessageMax === 1 || bytesPerMessageMax === 1) &&
-    Math.max(0, ...slowDisksMs) >= 30
+    maxOf([0, ...slowDisksMs]) >= 30
   );
 }

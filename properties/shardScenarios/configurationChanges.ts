@@ -1,4 +1,6 @@
 /** Scenarios for the shard controller alone (rows C1 to C10). */
+
+import { maxOf, minOf } from '../../machines/arrays.js';
 import { countShardsByGroup, ownerOf } from '../../services/shardable/shardRanges.js';
 import type { ShardConfiguration, ShardGroups } from '../../services/shards/shardConfiguration.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
@@ -233,7 +235,7 @@ function checkEven({ groups, ranges }: ShardConfiguration): void {
     return assertThat(ranges.length === 0, 'shards are assigned without any group');
   const counts = countShardsByGroup(ranges);
   const owned = names.map((name) => counts.get(name) ?? 0);
-  const isEven = Math.max(...owned) - Math.min(...owned) <= 1;
+  const isEven = maxOf(owned) - minOf(owned) <= 1;
   const unknownOwners = ranges.filter(({ group }) => !names.includes(group));
   assertThat(isEven && unknownOwners.length === 0, `${names.join()} have ${owned.join()} shards`);
   const isContiguous = ranges.every(({ first }, i) => first === (ranges[i - 1]?.last ?? -1) + 1);

@@ -5,6 +5,8 @@
  * A lease runs from the timestamp of the owner's last command. The owner knows when it sent that
  * command, so it has a lower bound for the expiry.
  */
+
+import { minOf } from '../../machines/arrays.js';
 import { now } from '../replicated/validation/stepContext.js';
 
 /** A leased claim: it expires unless its owner renews it. */
@@ -55,5 +57,5 @@ export function isExpired({ untilMs }: Claim): boolean {
 /** Returns the ms until the first lease expires, or `leaseMsMax` if there are no claims. */
 export function msUntilFirstExpiry(claims: readonly Claim[]): number {
   const remainingMs = claims.map(({ untilMs }) => untilMs - now());
-  return Math.max(0, Math.min(claimLimits.leaseMsMax, ...remainingMs));
+  return Math.max(0, minOf([claimLimits.leaseMsMax, ...remainingMs]));
 }

@@ -1,5 +1,6 @@
 /** Computes the next configuration from an event. Pure, so every server computes the same plan. */
 
+import { pushAll } from '../../machines/arrays.js';
 import {
   balanceShards,
   clipRanges,
@@ -255,8 +256,9 @@ function recoverOwners(
   const recovered: ShardRange[] = [];
   // A shard may have gone to a lost group more than once. The latest source has the newest data.
   for (const { at: _, ...range } of sentToLost.sort((a, b) => b.at - a.at)) {
-    recovered.push(
-      ...clipRanges(missing, range).map((shards) => ({ ...shards, group: range.group })),
+    pushAll(
+      recovered,
+      clipRanges(missing, range).map((shards) => ({ ...shards, group: range.group })),
     );
     missing = subtractRange(missing, range);
   }

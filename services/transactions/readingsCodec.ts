@@ -44,7 +44,7 @@ export function bytesReadingsCodec(
         | undefined;
       return readings?.map(([index, ...shards]) => ({ index, shards }));
     },
-    answer: (unchanged) => Uint8Array.of(resultOpcode, ...unchanged.map(Number)),
+    answer: (unchanged) => Uint8Array.from([resultOpcode, ...unchanged.map(Number)]),
     readAnswer: (result) => {
       const [opcode, ...unchanged] = result as Uint8Array;
       return opcode === resultOpcode ? unchanged.map(Boolean) : undefined;

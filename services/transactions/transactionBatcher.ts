@@ -7,6 +7,7 @@
  * retried individually.
  */
 import type { Cancel } from '../../actors/time/clock.js';
+import { pushAll } from '../../machines/arrays.js';
 import { type TransactionOutcome, type TransactOptions, transact } from './transact.js';
 import type { CommandResult, TransactionPart } from './transactionCommand.js';
 
@@ -139,7 +140,7 @@ function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void)
       const groupCommands = commands.get(group) ?? [];
       commands.set(group, groupCommands);
       const first = groupCommands.length;
-      groupCommands.push(...ownCommands);
+      pushAll(groupCommands, ownCommands);
       return { group, first, end: groupCommands.length };
     }),
   );

@@ -8,6 +8,8 @@
  * since a blocked vote looks like a lost message to the candidate. It adds behaviours that no clock
  * allows. These must be safe too, because only leases depend on time, and leases are not explored.
  */
+
+import { pushAll } from '../../machines/arrays.js';
 import { noSnapshot, type ServerEvent, type Snapshot } from '../../machines/context.js';
 import type { Effect, Persist, Send } from '../../machines/effects.js';
 import type { Entry, ServerId } from '../../machines/entry.js';
@@ -109,7 +111,7 @@ export class ServerStepper {
     const sends = [...result.sends];
     while (after.writes.length > 0) {
       const next = this.persisted(after);
-      sends.push(...next.sends);
+      pushAll(sends, next.sends);
       after = next.server;
     }
     return { server: after, sends };

@@ -6,6 +6,8 @@
  * the distance from the durable write counts), and entry contents (by Log Matching, index and term
  * identify an entry).
  */
+
+import { pushAll } from '../../machines/arrays.js';
 import type { ServerContext } from '../../machines/context.js';
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { Log } from '../../machines/log.js';
@@ -35,7 +37,7 @@ export function factsOfServer(server: ExploredServer): Fact[] {
     facts.push({ text: 'has the vote of', subject, object });
   for (const object of context.votesRefused)
     facts.push({ text: 'was refused by', subject, object });
-  facts.push(...factsOfMembers(context), ...leaderFacts(context, durableNumber));
+  pushAll(facts, [...factsOfMembers(context), ...leaderFacts(context, durableNumber)]);
   if (writes.length === 0 && waiting.length === 0) return facts;
   const unsaved = Math.max(0, context.voteNumber - durableNumber);
   facts.push(

@@ -5,6 +5,8 @@
  * delay, reordering and loss. Stale messages stay in the set, so that the search checks that
  * servers ignore them.
  */
+
+import { maxOf } from '../../machines/arrays.js';
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf } from '../../machines/server.js';
 import {
@@ -130,9 +132,8 @@ export class StateSpace {
   bounded(state: ClusterState, bounds: Bounds): ClusterState {
     const contexts = this.viewOf(state).servers;
     this.#bounds = bounds;
-    this.#termMax = Math.max(...contexts.map((context) => context.currentTerm)) + bounds.newTerms;
-    this.#indexMax =
-      Math.max(...contexts.map((context) => context.log.lastIndex)) + bounds.newEntries;
+    this.#termMax = maxOf(contexts.map((context) => context.currentTerm)) + bounds.newTerms;
+    this.#indexMax = maxOf(contexts.map((context) => context.log.lastIndex)) + bounds.newEntries;
     const history = { ...this.histories.values[state.history]!, spent: noHistory.spent };
     return { ...state, history: this.histories.idOf(history) };
   }

@@ -1,5 +1,6 @@
 /** Detects the fault triggers in a server's steps. */
 import type { ServerStep } from '../../actors/serverActor.js';
+import { maxOf, pushAll } from '../../machines/arrays.js';
 import type { Persist } from '../../machines/effects.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { Message } from '../../machines/messages.js';
@@ -24,7 +25,7 @@ export function triggersOf({ before, after, event, effects }: ServerStep): reado
     if (commitsCommand(before, after)) triggers.push('answerer');
   }
   for (const effect of effects) {
-    if (effect.type === 'persist') triggers.push(...writeTriggersOf(effect, before));
+    if (effect.type === 'persist') pushAll(triggers, writeTriggersOf(effect, before));
     if (effect.type === 'storeChunk' && (effect.offset === 0 || effect.isLast))
       triggers.push('receiver');
   }
@@ -52,7 +53,7 @@ export function durabilityTriggersOf(
   );
   const shortfallOf = (voterSet: readonly ServerId[]) =>
     Math.floor(voterSet.length / 2) + 1 - holders.filter(({ id }) => voterSet.includes(id)).length;
-  const missing = Math.max(...leader.configuration.voters.map(shortfallOf));
+  const missing = maxOf(leader.configuration.voters.map(shortfallOf));
   if (missing === 0) return ['quorum'];
   return missing === 1 ? ['brink'] : [];
 }

@@ -1,5 +1,6 @@
 /** Schedules the faults of a run: waits for their time or trigger, starts them, and heals them. */
 import type { ServerStep } from '../../actors/serverActor.js';
+import { maxOf } from '../../machines/arrays.js';
 import type { Host } from '../host.js';
 import type { MembershipTracker } from '../membershipTracker.js';
 import type { ActiveFaults } from '../network/activeFaults.js';
@@ -51,7 +52,7 @@ export class FaultScheduler<C, R> {
   /** Starts no more scheduled faults. Returns the latest end time that is at most `ms`. */
   stop(ms: number): number {
     this.#isStopped = true;
-    return Math.max(0, ...this.#endTimesMs.filter((at) => at <= ms));
+    return maxOf([0, ...this.#endTimesMs.filter((at) => at <= ms)]);
   }
 
   /** Schedules a fault for the present or a later time. */

@@ -16,6 +16,8 @@
  * Configurations are compared exactly, so a hash collision cannot change a verdict. The problem is
  * NP-complete: a search that reaches `Limits.states` returns `undecided`.
  */
+
+import { minOf } from '../../machines/arrays.js';
 import { valueText } from '../clients/valueText.js';
 import type { Model } from './model.js';
 import { isDone, type Operation } from './operation.js';
@@ -46,7 +48,7 @@ export function explanationOf<S, I, O>(
   const keyPrefix = key === undefined || key === '' ? '' : `Key ${truncate(JSON.stringify(key))}: `;
   const inputText = truncate(toText(input));
   const expected = states.map((state) => toText(model.answer?.(state, input) ?? state));
-  const offset = Math.min(...expected.map((other) => commonPrefixLength(toText(output), other)));
+  const offset = minOf(expected.map((other) => commonPrefixLength(toText(output), other)));
   const expectedText = [...new Set(expected.map((value) => excerpt(value, offset)))].join(' or ');
   const expectedLabel = model.answer === undefined ? 'the state is' : 'it would be';
   return (

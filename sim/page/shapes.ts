@@ -2,6 +2,8 @@
  * The parts of the SVG diagram of a run: time scale, label placement, heading, messages, lanes,
  * faults and client operations.
  */
+
+import { maxOf } from '../../machines/arrays.js';
 import type { Arrow, Bar, Lane, PageRun, RoleSpan } from './pageRun.js';
 import { escapeXml, textWidth, wrapText } from './svgText.js';
 
@@ -279,7 +281,7 @@ export function laneY({ top, laneHeight }: LaneLayout, lane: number): number {
 
 export function laneShapes(run: PageRun, scale: Scale, layout: LaneLayout): string[] {
   const visiblePoints = run.lanes.flatMap(({ log }) => log.filter(({ at }) => at <= scale.to));
-  const indexMax = Math.max(1, ...visiblePoints.map(({ lastIndex }) => lastIndex));
+  const indexMax = maxOf([1, ...visiblePoints.map(({ lastIndex }) => lastIndex)]);
   return run.lanes.flatMap((lane, laneIndex) => {
     const y = laneY(layout, laneIndex);
     return [
@@ -415,7 +417,7 @@ export function barShapes(
     const labelLimitX = next === undefined ? scale.right : scale.x(next.from);
     return barShape(bar, scale, { y: top + bar.row * barHeight, end: run.endMs, labelLimitX });
   });
-  const rows = Math.max(-1, ...run.bars.map(({ row }) => row)) + 1;
+  const rows = maxOf([-1, ...run.bars.map(({ row }) => row)]) + 1;
   return { height: rows * barHeight, shapes: [...names, ...shapes] };
 }
 

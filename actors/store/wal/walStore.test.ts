@@ -105,7 +105,9 @@ describe('a log written with a group number', () => {
     for (const options of [{}, { group: 8 }]) {
       const { result } = open(disk, options);
       expect(result).toBeInstanceOf(StoreDamaged);
-      expect(String(result)).toContain(`group 7 in the log of group ${options.group ?? 0}`);
+      expect((result as Error).message).toContain(
+        `group 7 in the log of group ${options.group ?? 0}`,
+      );
     }
     expect(open(disk, { group: 7 }).result).toMatchObject({ snapshot });
   });

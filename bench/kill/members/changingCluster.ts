@@ -4,6 +4,7 @@ import { fetchStatus } from '../../../cli/cluster/clusterPolling.js';
 import { freePorts } from '../../../cli/freePorts.js';
 import type { ManagedProcess } from '../../../cli/managedProcess.js';
 import { waitFor } from '../../../cli/polling.js';
+import { pushAll } from '../../../machines/arrays.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { spawnRaftchart } from '../../harness/processes.js';
 
@@ -73,8 +74,8 @@ export class ChangingCluster extends ProcessCluster {
     const members = this.#members.map((member) => this.addressOf(member)).join(',');
     const first = this.#clientPorts.length;
     const ports = await freePorts(count * 2);
-    this.#clientPorts.push(...ports.slice(0, count));
-    this.#raftPorts.push(...ports.slice(count));
+    pushAll(this.#clientPorts, ports.slice(0, count));
+    pushAll(this.#raftPorts, ports.slice(count));
     const newServers = Array.from({ length: count }, (_, i) => first + i);
     for (const server of newServers) {
       this.#serverArgs[server] = [`--join=${members}`, `--listen=${this.addressOf(server)}`];

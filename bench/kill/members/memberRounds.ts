@@ -1,4 +1,6 @@
 /** The kill test's sequence of membership changes, and the effect of each on clients. */
+
+import { maxOf } from '../../../machines/arrays.js';
 import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { tableLines } from '../../table.js';
 import { gapMs, longestGap } from '../gaps.js';
@@ -95,7 +97,7 @@ export function membersSummary(
       const matching = rounds.filter(
         (round) => round.withKills === withKills && round.removedLeader === removedLeader,
       );
-      const longest = Math.max(0, ...matching.map((round) => gapOf(round, acknowledgedMs)));
+      const longest = maxOf([0, ...matching.map((round) => gapOf(round, acknowledgedMs))]);
       const label = `${removedLeader ? 'the leader' : 'a follower or no server'} was removed`;
       return [label, withKills ? 'yes' : 'no', String(matching.length), longest.toFixed(0)];
     }),

@@ -2,6 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import type { Redis } from 'ioredis';
 import { sleep, waitFor } from '../../../cli/polling.js';
+import { pushAll } from '../../../machines/arrays.js';
 import { slotCount } from '../../../services/kv/store/keySlot.js';
 import { draw } from '../../../sim/random.js';
 import { withCluster } from '../../harness/processCluster.js';
@@ -52,7 +53,7 @@ export async function runShards(options: KillOptions, folder: string, print: Pri
     // The process that was killed last may not be listening yet.
     await cluster.caughtUp();
     const violations = [...accounts.violations];
-    for (const port of ports) violations.push(...counters.verify(await readCounters(port)));
+    for (const port of ports) pushAll(violations, counters.verify(await readCounters(port)));
     return [...new Set(violations)];
   });
 }

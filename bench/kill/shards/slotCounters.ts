@@ -4,6 +4,7 @@
  */
 import { Redis } from 'ioredis';
 import { sleep } from '../../../cli/polling.js';
+import { pushAll } from '../../../machines/arrays.js';
 import { keySlot, slotCount } from '../../../services/kv/store/keySlot.js';
 import { draw } from '../../../sim/random.js';
 import { connectRedis, outcomeTypeOf } from '../appending/appender.js';
@@ -77,7 +78,7 @@ export async function readCounters(port: number): Promise<readonly number[]> {
     while (values.length < counterKeys.length) {
       const keys = counterKeys.slice(values.length, values.length + readBatchSize);
       const batch = await Promise.all(keys.map((key) => client.get(key)));
-      values.push(...batch.map(Number));
+      pushAll(values, batch.map(Number));
     }
     return values;
   } finally {

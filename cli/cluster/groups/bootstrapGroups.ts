@@ -5,6 +5,7 @@
 import { promisify } from 'node:util';
 import { surveyFolder } from '../../../actors/membership/survey.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
+import { maxOf } from '../../../machines/arrays.js';
 import { groupName } from '../../../services/kv/hosting/groupName.js';
 import { groupFolder, inspectGroups } from '../../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
@@ -20,7 +21,7 @@ export async function countExistingGroups({ servers }: ClusterPlan): Promise<num
   const numbers = (await Promise.all(inspections))
     .flat()
     .map(({ number: groupNumber }) => groupNumber);
-  return Math.max(1, ...numbers);
+  return maxOf([1, ...numbers]);
 }
 
 /** Returns the plan of one group, with that group's name, ports and folders. */

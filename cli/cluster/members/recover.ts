@@ -14,6 +14,7 @@ import {
 import { type FolderSurvey, surveyFolder } from '../../../actors/membership/survey.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
+import { maxOf } from '../../../machines/arrays.js';
 import { serversOf } from '../../../machines/configuration.js';
 import { inspectGroups } from '../../../services/kv/nodeKvFolder.js';
 import { CliError, throwAsCliError } from '../../cliError.js';
@@ -95,7 +96,7 @@ async function surveyRecoverable(folder: string): Promise<FolderSurvey> {
 async function lastWrittenMs(folder: string): Promise<number> {
   const files = (await readdir(folder)).filter((name) => /\.(log|snap)$/u.test(name));
   const times = files.map(async (name) => (await stat(join(folder, name))).mtimeMs);
-  return Math.max(0, ...(await Promise.all(times)));
+  return maxOf([0, ...(await Promise.all(times))]);
 }
 
 /** A folder, its survey, and its last modification time in ms since the Unix epoch. */

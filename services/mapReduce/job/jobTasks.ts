@@ -2,6 +2,8 @@
  * Task scheduling, as functions of the job's context: assignment, completion and timeouts.
  * `jobFailures.ts` handles failed attempts.
  */
+
+import { minOf } from '../../../machines/arrays.js';
 import { now } from '../../replicated/validation/stepContext.js';
 import type { Attempt, JobContext, JobStage } from './jobContext.js';
 import { type ByteRange, type JobPlan, mapTaskCount, validateJobPlan } from './jobPlan.js';
@@ -132,7 +134,7 @@ export function untilFirstDeadline({ attempts }: JobContext): number {
   const remainingMs = attempts
     .filter(({ isLate }) => !isLate)
     .map(({ untilMs }) => untilMs - now());
-  return Math.max(0, Math.min(24 * 60 * 60 * 1_000, ...remainingMs));
+  return Math.max(0, minOf([24 * 60 * 60 * 1_000, ...remainingMs]));
 }
 
 /** The token of a map task whose whole split was skipped. */

@@ -7,6 +7,7 @@
  * bytes. A chain is identified by its last record, which points to the first. A value that does not
  * fit into its chunk continues in another record.
  */
+import { pushAll } from '../../../machines/arrays.js';
 
 /** The chunk size in 32-bit words: 256 KiB. */
 const chunkWords = 2 ** 16;
@@ -90,7 +91,7 @@ export class ValueChains {
   /** Invalidates all chains and returns their memory to the pool. */
   clear(): void {
     this.#end = 0;
-    freeChunks.push(...this.#chunks.splice(0));
+    pushAll(freeChunks, this.#chunks.splice(0));
   }
 
   #chunkAt(address: number): Chunk {

@@ -1,4 +1,6 @@
 /** The replicated state: the instances, their timer and activity indexes, and the counters. */
+
+import { pushAll } from '../../../machines/arrays.js';
 import {
   addDigests,
   createInstance,
@@ -76,7 +78,7 @@ export class InstanceTable {
     const instances: Instance[] = [];
     for (let page = firstPage; page < pageCount; page++) {
       if (instances.length >= countMin) return { instances, next: page };
-      instances.push(...(this.#pages[page]?.instances.values() ?? []));
+      pushAll(instances, this.#pages[page]?.instances.values() ?? []);
     }
     return { instances, next: undefined };
   }

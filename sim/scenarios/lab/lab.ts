@@ -1,4 +1,6 @@
 /** The MIT 6.824 labs' test harness, with its method names. Assertions throw `ScenarioFailed`. */
+
+import { maxOf } from '../../../machines/arrays.js';
 import { LabCluster } from './labCluster.js';
 import { assertThat, ScenarioFailed } from './scenarioFailed.js';
 import type { Task } from './task.js';
@@ -22,7 +24,7 @@ export class Lab extends LabCluster {
         new Set(terms).size === terms.length,
         `two leaders share a term: ${terms.join(', ')}`,
       );
-      if (leaders.length > 0) return leaders[terms.indexOf(Math.max(...terms))]!;
+      if (leaders.length > 0) return leaders[terms.indexOf(maxOf(terms))]!;
     }
     throw new ScenarioFailed('no leader was elected');
   }

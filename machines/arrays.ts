@@ -1,0 +1,23 @@
+/**
+ * Replacements for spreading an array into a call. Each spread element takes stack space, so a call
+ * with more than about 100,000 of them throws a RangeError.
+ */
+
+/** Appends all `items` to `target`. */
+export function pushAll<T>(target: T[], items: Iterable<T>): void {
+  for (const item of items) target.push(item);
+}
+
+/** Returns the smallest value, or Infinity if there is none, like `Math.min`. */
+export function minOf(values: Iterable<number>): number {
+  let min = Number.POSITIVE_INFINITY;
+  for (const value of values) min = Math.min(min, value);
+  return min;
+}
+
+/** Returns the largest value, or -Infinity if there is none, like `Math.max`. */
+export function maxOf(values: Iterable<number>): number {
+  let max = Number.NEGATIVE_INFINITY;
+  for (const value of values) max = Math.max(max, value);
+  return max;
+}
