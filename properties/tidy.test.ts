@@ -296,6 +296,44 @@ describe('the internals of XState', () => {
   });
 });
 
+describe('spreading an array into a call overflows the stack if it is large, so', () => {
+  /** Returns `path: callee` for each call in `file` that has a spread argument. */
+  function spreadCalls({ path, code }: File): string[] {
+    const open: number[] = [];
+    const callees = new Set<string>();
+    for (const { 0: token, index } of code.matchAll(/[()[\]{}]|\.\.\.(?:\w+\??:)?/gu)) {
+      if ('([{'.includes(token)) open.push(index);
+      else if (')]}'.includes(token)) open.pop();
+      else if (token === '...' && code[open.at(-1)!] === '(') {
+        const before = code.slice(Math.max(0, open.at(-1)! - 80), open.at(-1));
+        const callee = /(\w+)(?:\?\.|<\w+>)?$/u.exec(before)?.[1];
+        if (callee !== undefined) callees.add(callee);
+      }
+    }
+    return [...callees].map((callee) => `${path}: ${callee}`);
+  }
+  const builtIns = /: (push|unshift|min|max|of|concat|assign|fromCharCode|fromCodePoint)$/u;
+
+  it('the check finds such calls, and no array literal or rest parameter', () => {
+    const code = 'a.push(1,\n...f(b)); g([...c], { ...d }); function h(...rest: T[]) {}';
+    expect(spreadCalls({ ...shipped[0]!, path: 'x', code })).toEqual(['x: push']);
+  });
+
+  it('no source spreads into a variadic built-in: see machines/arrays.ts', () => {
+    expect(shipped.flatMap(spreadCalls).filter((call) => builtIns.test(call))).toEqual([]);
+  });
+
+  it('the product spreads only lists of a small, fixed length', () => {
+    const bounded: readonly string[] = [];
+    const product = shipped.filter(({ path }) =>
+      /^(machines|actors|services|diagram|testing|cli|sim\/(?!scenarios|page\/browser))/u.test(
+        path,
+      ),
+    );
+    expect(product.flatMap(spreadCalls).sort()).toEqual(bounded);
+  });
+});
+
 describe('a file', () => {
   it('opens with a doc comment that says what it is for', () => {
     const violations = shipped.filter(({ text }) => !/^(#![^\n]*\n)?\/\*\*\s/u.test(text));

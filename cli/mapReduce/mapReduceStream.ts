@@ -8,7 +8,7 @@ import process from 'node:process';
 import { addErrorLocation } from '../../services/mapReduce/loading/nodeErrorLocation.js';
 import { AppRefused, builtInApps, loadApp } from '../../services/mapReduce/loading/nodeLoadApp.js';
 import { pipeSource } from '../../services/mapReduce/tasks/nodePipe.js';
-import { readPairs } from '../../services/mapReduce/tasks/nodeReadRun.js';
+import { readPairs } from '../../services/mapReduce/tasks/nodeSortedRunReader.js';
 import { streamMap, streamReduce } from '../../services/mapReduce/tasks/nodeStreams.js';
 import { throwAsCliError } from '../cliError.js';
 import type { StreamOptions } from './mapReduceOptions.js';

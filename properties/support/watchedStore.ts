@@ -41,7 +41,7 @@ export class WatchedStore implements LogStore {
 
   open: LogStore['open'] = (done) => this.#store.open(done);
   found: LogStore['found'] = (...args) => this.#store.found(...args);
-  remember: LogStore['cacheResult'] = (...args) => {
+  remember: LogStore['remember'] = (...args) => {
     this.remembered.push(args);
     this.#store.remember(...args);
   };

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { pipeSource } from './nodePipe.js';
-import { readPairs } from './nodeReadRun.js';
+import { readPairs } from './nodeSortedRunReader.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'raftchart-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

@@ -3,7 +3,7 @@
  * yielding to the event loop.
  */
 import { readSync } from 'node:fs';
-import type { ByteSource } from './nodeReadRun.js';
+import type { ByteSource } from './nodeSortedRunReader.js';
 
 const lineEnd = 10;
 /** The retry delay for a non-blocking pipe that has no data, in ms. */

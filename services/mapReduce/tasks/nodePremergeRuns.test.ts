@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { mergeRuns } from './mergeRuns.js';
 import { premergeRuns } from './nodePremergeRuns.js';
-import { readRun } from './nodeReadRun.js';
 import { writeRun } from './nodeRunFile.js';
+import { readRun } from './nodeSortedRunReader.js';
 import { keyOrder, valuesOf } from './pairLine.js';
 
 const root = mkdtempSync(join(tmpdir(), 'raftchart-'));

@@ -1,8 +1,8 @@
 /** Multi-pass merging: reduces any number of run files to few enough to be open at once. */
 import { rmSync } from 'node:fs';
 import { mergeRuns } from './mergeRuns.js';
-import { readRun } from './nodeReadRun.js';
 import { writeRun } from './nodeRunFile.js';
+import { readRun } from './nodeSortedRunReader.js';
 import type { KeyOrder } from './pairLine.js';
 
 /** The maximum number of open runs, each with a 64 KiB buffer. */

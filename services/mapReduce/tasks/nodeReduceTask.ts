@@ -6,8 +6,8 @@ import { skippedToken } from '../job/jobTasks.js';
 import { groupPairs, mergeRuns } from './mergeRuns.js';
 import type { TaskEnvironment } from './nodeMapTask.js';
 import { premergeRuns } from './nodePremergeRuns.js';
-import { readRun } from './nodeReadRun.js';
 import { type RunFile, writeFiles } from './nodeRunFile.js';
+import { readRun } from './nodeSortedRunReader.js';
 import { type KeyValues, keyOrder, outputLines } from './pairLine.js';
 
 /** Resolves when the output is durable. Rejects with the app's error. */

@@ -2,8 +2,8 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { readRun } from './nodeReadRun.js';
 import { writeRun } from './nodeRunFile.js';
+import { readRun } from './nodeSortedRunReader.js';
 import type { KeyValues } from './pairLine.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'raftchart-'));
