@@ -12,6 +12,9 @@ export const wouldBeInfinite = errorReply('ERR increment would produce NaN or In
 export const offsetOutOfRange = errorReply('ERR offset is out of range');
 export const noSuchKey = errorReply('ERR no such key');
 export const databaseOutOfRange = errorReply('ERR DB index is out of range');
+export const databaseNotSelected = errorReply(
+  'ERR this connection asked for a database other than 0, the only one; send SELECT 0 to use it',
+);
 export const authenticationRequired = errorReply('NOAUTH Authentication required.');
 export const wrongPassword = errorReply(
   'WRONGPASS invalid username-password pair or user is disabled.',

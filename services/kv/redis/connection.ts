@@ -239,6 +239,7 @@ function newClient(
     libraryVersion: '',
     protocol: 2,
     isAuthenticated: frontEnd.password === undefined,
+    wantsOtherDatabase: false,
     replyMode: 'on',
     isSilent: false,
     isNoEvict: false,

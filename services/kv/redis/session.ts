@@ -50,6 +50,8 @@ export interface ClientState {
   libraryVersion: string;
   protocol: RespVersion;
   isAuthenticated: boolean;
+  /** Whether the latest SELECT did not name database 0. Data commands are then rejected. */
+  wantsOtherDatabase: boolean;
   /** CLIENT REPLY mode. `skip` suppresses only the next command's reply. */
   replyMode: 'on' | 'off' | 'skip';
   /** Whether the current command's reply is suppressed. */

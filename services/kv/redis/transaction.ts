@@ -14,6 +14,8 @@ import { argument, type Request } from '../protocol/request.js';
 import { TransactionEncoder, type WatchedKey, watchedBytes } from '../store/transactionEncoder.js';
 import type { RespVersion } from './respReply.js';
 
+type ReplyTransform = (reply: Reply) => Reply;
+
 /** A deferred local command and its position in the transaction. */
 interface DeferredCommand {
   readonly position: number;
@@ -28,11 +30,15 @@ export class QueuedTransaction {
   isAborted = false;
   /** Whether a queued command may grow the data. */
   mayGrow = false;
+  /** Whether the latest queued SELECT names database 0. */
+  selectsDatabaseZero = false;
   /** Number of queued commands. */
   count = 0;
   #encoder = new TransactionEncoder();
   #deferred: DeferredCommand[] = [];
   #deferredBytes = 0;
+  /** The transforms of store commands that have one, by position. */
+  #transforms: Map<number, ReplyTransform> | undefined;
 
   /** Memory held by the queued commands, in bytes. */
   get length(): number {
@@ -53,10 +59,15 @@ export class QueuedTransaction {
     this.#encoder = new TransactionEncoder();
     this.#deferred = [];
     this.#deferredBytes = 0;
+    this.#transforms = undefined;
   }
 
-  /** Queues a store command. */
-  add(command: Uint8Array): void {
+  /** Queues a store command. `transform` maps the store's reply to the client's. */
+  add(command: Uint8Array, transform?: ReplyTransform): void {
+    if (transform !== undefined) {
+      (this.#transforms ??= new Map()).set(this.count, transform);
+      this.#deferredBytes += deferredOverheadBytes;
+    }
     this.count++;
     this.#encoder.add(command);
   }
@@ -77,10 +88,12 @@ export class QueuedTransaction {
    * `version`, and each element in the client's protocol version at that point.
    */
   buildReply(storeReply: Reply, version: RespVersion, client: { protocol: RespVersion }): Reply {
-    if (storeReply[0] !== replyType.array || this.#deferred.length === 0) return storeReply;
+    if (storeReply[0] !== replyType.array) return storeReply;
+    if (!this.hasDeferred && this.#transforms === undefined) return storeReply;
     const storeReplies = new FieldReader(storeReply, 1);
     const replies: Reply[] = [];
-    const push = (reply: Reply) => {
+    const push = (rawReply: Reply) => {
+      const reply = this.#transforms?.get(replies.length)?.(rawReply) ?? rawReply;
       replies.push(client.protocol === version ? reply : withRespVersion(client.protocol, reply));
     };
     for (const { position, run } of this.#deferred) {

@@ -150,8 +150,19 @@ const ping: CommandHandler = (request, session) => {
 const echo: CommandHandler = (request, session) =>
   session.reply(bulk(request.bytes, request.starts[1], request.ends[1]));
 
+/**
+ * Records the database that a SELECT asks for, even if the command is then rejected or only queued.
+ * Some clients ignore the error, and would use database 0 in place of their own.
+ */
+export function recordSelect(request: Request, client: ClientState): void {
+  const isZero = request.count === 2 && integerArgument(request, 1) === 0;
+  if (!isZero) client.wantsOtherDatabase = true;
+  if (client.transaction !== undefined) client.transaction.selectsDatabaseZero = isZero;
+}
+
 const select: CommandHandler = (request, session) => {
   const database = integerArgument(request, 1);
+  session.client.wantsOtherDatabase = database !== 0;
   if (database === undefined) session.reply(notAnInteger);
   else session.reply(database === 0 ? ok : databaseOutOfRange);
 };
@@ -171,6 +182,7 @@ const reset: CommandHandler = (_request, session) => {
   client.isNoTouch = false;
   client.isClusterAware = session.frontEnd.isForClusters;
   client.isAuthenticated = session.frontEnd.password === undefined;
+  client.wantsOtherDatabase = false;
   endTransaction(client);
   session.reply(statusReply('RESET'));
 };

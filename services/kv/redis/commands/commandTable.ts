@@ -5,6 +5,7 @@
 
 import {
   authenticationRequired,
+  databaseNotSelected,
   notAllowedInTransaction,
   outOfMemoryError,
   wrongArity,
@@ -12,7 +13,7 @@ import {
 import { array, errorReply, type Reply, replyType, statusReply } from '../../protocol/reply.js';
 import { argumentText, keyword, type Request } from '../../protocol/request.js';
 import type { ClientState, RedisSession } from '../session.js';
-import { clientCommands } from './clientCommands.js';
+import { clientCommands, recordSelect } from './clientCommands.js';
 import { clusterCommands } from './clusterCommands.js';
 import type { RedisCommand } from './command.js';
 import { introspectionCommands } from './introspectionCommands.js';
@@ -49,15 +50,17 @@ export function runCommand(request: Request, session: RedisSession): void {
   if (parent === undefined) return rejectUnknown(request, session);
   const command = subcommandOf(parent, request);
   if (command === undefined) return reject(unknownSubcommand(parent, request), session);
+  const { client } = session;
+  if (command.name === 'select' && request.count > 1) recordSelect(request, client);
   const { arity } = command;
   const hasWrongArity = arity > 0 ? request.count !== arity : request.count < -arity;
   if (hasWrongArity || command.run === undefined)
     return rejectCommand(command, wrongArity(command.name), session);
-  const { client } = session;
   client.lastCommand = command.name;
   if (!client.isAuthenticated && !command.flags.includes('no_auth')) {
     return reject(authenticationRequired, session);
   }
+  if (usesOtherDatabase(command, client)) return reject(databaseNotSelected, session);
   if (session.frontEnd.port.memory?.isFull === true && mayGrow(command, client)) {
     return rejectCommand(command, outOfMemoryError, session);
   }
@@ -80,6 +83,12 @@ function rejectCommand({ name }: RedisCommand, error: Reply, session: RedisSessi
   endTransaction(session.client);
   const reason = new TextDecoder().decode(error.subarray(1)).replace(/^ERR /u, '');
   session.reply(errorReply(`EXECABORT Transaction discarded because of: ${reason}`));
+}
+
+/** Whether a command would read or write keys that the client expects in another database. */
+function usesOtherDatabase({ name, flags }: RedisCommand, client: ClientState): boolean {
+  if (!client.wantsOtherDatabase || client.transaction?.selectsDatabaseZero === true) return false;
+  return flags.includes('write') || flags.includes('readonly') || name === 'watch';
 }
 
 /**
@@ -154,7 +163,7 @@ const nextHash = (hash: number, byte: number) => (hash * 31 + byte) & 0xfffffff;
 
 const lowerCase = (byte: number) => (byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte);
 
-const nameLengthMax = Math.max(...redisCommands.map((entry) => entry.name.length));
+const nameLengthMax = redisCommands.reduce((max, { name }) => Math.max(max, name.length), 0);
 
 const commandsByHash: ReadonlyMap<number, RedisCommand> = (() => {
   const table = new Map<number, RedisCommand>();
