@@ -75,6 +75,21 @@ describe('a process with servers of two groups', () => {
     expect(keys[0]! + keys[1]!).toBe(50);
   });
 
+  it('notices a watched key that is created and deleted, in one group and across two', async () => {
+    // `a` is in the upper half of the slots, and `b` in the lower.
+    for (const watched of [['a', 'b'], ['a'], ['b']]) {
+      for (const changed of ['a', 'b', 'c']) {
+        await client.watch(watched);
+        await client.set(changed, '1');
+        await client.del(changed);
+        const replies = await client.multi().del('a', 'b').exec();
+        expect(replies, `${watched.join()} ${changed}`).toEqual(
+          watched.includes(changed) ? null : [[null, 0]],
+        );
+      }
+    }
+  });
+
   it('takes snapshots of all groups, and restarts from them', async () => {
     await promisify((done: (error?: Error) => void) => server.snapshot(done))();
     for (const number of [1, 2]) {

@@ -194,7 +194,7 @@ export class FaultyCluster {
   /** Polls only `polledIds`, since a request to a suspended server would block. */
   #poller(polledIds: readonly TestServerId[]): ClusterPoller {
     const statusOf = (id: TestServerId) =>
-      polledIds.includes(id) ? fetchStatus(this.redisPort(id)) : undefined;
+      polledIds.includes(id) ? fetchStatus(this.redisPort(id)) : Promise.resolve(undefined);
     return new ClusterPoller(() => Promise.all(ids.map(statusOf)), hangTimeoutMs);
   }
 }

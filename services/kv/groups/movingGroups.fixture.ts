@@ -18,6 +18,7 @@ import type { OpenMove, ShardStatus } from '../../shards/shardStatus.js';
 import { ShardTransactions } from '../../transactions/shardTransactions.js';
 import type { OnOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
+import { encodeCommand, operation } from '../store/kvCommand.js';
 import { shardableKvStateMachine } from '../store/kvStore.js';
 import { encodeRedirect, slotCodec, slotsOf } from '../store/slots.js';
 import { GroupsPort } from './groupsPort.js';
@@ -37,7 +38,7 @@ export class MovingGroups<C extends Clock = ManualClock> {
   ) {
     this.clock = clock;
     this.delayMs = delayMs;
-    this.groups = names.map((name, wallMs) => new MovingGroup(name, this, wallMs === 0));
+    this.groups = names.map((name, index) => new MovingGroup(name, this, index + 1));
     const groups = Object.fromEntries(names.map((name) => [name, [`${name}:1`]]));
     const ranges = [{ first: 0, last: slotCount - 1, group: names[0]! }];
     this.plan = { number: names.length - 1, groups, ranges };
@@ -90,7 +91,7 @@ export class MovingGroups<C extends Clock = ManualClock> {
 class MovingGroup {
   readonly name: string;
   readonly #cluster: MovingGroups<Clock>;
-  readonly #store = shardableKvStateMachine();
+  readonly #store: ReturnType<typeof shardableKvStateMachine>;
   readonly #transactions: ShardTransactions<Uint8Array, Uint8Array>;
   #owned: readonly Shards[];
   #openMoves: readonly OpenMove[] = [];
@@ -103,10 +104,11 @@ class MovingGroup {
   /** The Redis address of each server. */
   fronts: Readonly<Record<ServerId, string>> = {};
 
-  constructor(name: string, cluster: MovingGroups<Clock>, hasAll: boolean) {
+  constructor(name: string, cluster: MovingGroups<Clock>, number: number) {
     this.name = name;
     this.#cluster = cluster;
-    this.#owned = hasAll ? [{ first: 0, last: slotCount - 1 }] : [];
+    this.#store = shardableKvStateMachine(number);
+    this.#owned = number === 1 ? [{ first: 0, last: slotCount - 1 }] : [];
     this.#transactions = new ShardTransactions({
       group: name,
       machine: this.#store,
@@ -212,6 +214,8 @@ class MovingGroup {
 
   #runQuery(query: Uint8Array): Uint8Array {
     if (slotCodec.isStatusQuery(query)) return slotCodec.answer(this.status());
+    if (this.#store.needsCreationTracking(query))
+      this.#apply(encodeCommand(operation.trackCreations, 0));
     const nowMs = this.#cluster.clock.wallMs();
     if ((this.#store.dueMs() ?? nowMs + 1) <= nowMs) this.#store.tick(nowMs);
     return this.#redirectReply(query) ?? this.#store.query(query);

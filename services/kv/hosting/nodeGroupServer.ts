@@ -23,6 +23,7 @@ import type { ShardStatus } from '../../shards/shardStatus.js';
 import type { HostedGroup } from '../groups/hostedGroup.js';
 import type { PortOutcome, PortResult, ServerAdmin } from '../redis/commandPort.js';
 import { AdminCommands } from '../server/adminCommands.js';
+import { withCreationTracking } from '../server/creationTracking.js';
 import { EventNotices } from '../server/eventNotices.js';
 import { type KvReport, kvReport } from '../server/kvReport.js';
 import type { KvGroupOptions, KvServerOptions } from '../server/kvServerOptions.js';
@@ -78,7 +79,11 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
     this.#store = shardableKvStateMachine(groupNumber(cluster));
     this.memory = this.#createMemoryLimit(id, host);
     const transport = transportOf(options);
-    this.#sharded = shardedStore(this.#store, cluster, host.neighbours);
+    this.#sharded = withCreationTracking(shardedStore(this.#store, cluster, host.neighbours), {
+      group: cluster,
+      store: this.#store,
+      propose: (entry, onSettled) => 'index' in this.actor.propose(entry, onSettled),
+    });
     this.actor = new ServerActor({
       id,
       clusterId: cluster,

@@ -36,6 +36,8 @@ export function localPort(nowMs = 1_700_000_000_000): LocalPort {
       });
     },
     query(query, done) {
+      if (store.needsCreationTracking(query))
+        port.execute(encodeCommand(operation.trackCreations, 0), () => {});
       const dueMs = store.dueMs();
       if (dueMs !== undefined && dueMs <= port.nowMs) {
         logTimeMs = Math.max(logTimeMs, port.nowMs);

@@ -9,6 +9,7 @@
  */
 
 import { ExpiryQueue } from './expiryQueue.js';
+import type { KeyCreations } from './keyCreations.js';
 import { keyHash } from './keySlot.js';
 import { Leaf } from './leaf.js';
 import type { MigratedRecords } from './migratedRecords.js';
@@ -16,6 +17,8 @@ import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.
 import { emptyRegions, Region, regionCount, regionFirstHash, regionOf } from './region.js';
 
 export class Keyspace {
+  /** Undefined until the operation `trackCreations` has been applied. */
+  creations: KeyCreations | undefined;
   #regions = emptyRegions();
   #expiringLeaves = new ExpiringLeaves();
   #generation = 0;
@@ -75,7 +78,9 @@ export class Keyspace {
     const leafIndex = region.indexOf(hash);
     const leaf = this.#writableLeaf(region, leafIndex);
     this.#subtractFromTotals(leaf);
+    const previousSize = leaf.size;
     leaf.put(hash, key, value, version, expiresAt);
+    if (leaf.size > previousSize) this.creations?.recordKey(key);
     this.#addToTotalsAndSplit(region, leafIndex, leaf);
   }
 
@@ -196,7 +201,8 @@ export class Keyspace {
   /** Returns a view that later writes do not affect. Takes constant time. */
   freeze(): FrozenKeyspace {
     this.#generation++;
-    return { now: this.#now, size: this.#size, regions: this.#regions.slice() };
+    const creations = this.creations?.copy();
+    return { now: this.#now, size: this.#size, regions: this.#regions.slice(), creations };
   }
 
   /** Registers a reader of a frozen view until `endReading`, for memory accounting. */
@@ -219,6 +225,7 @@ export class Keyspace {
     this.#now = other.#now;
     this.#size = other.#size;
     this.#expiringCount = other.#expiringCount;
+    this.creations = other.creations;
   }
 
   /** Adds a leaf back to the totals after an insertion, and splits it if it is full. */
@@ -309,6 +316,7 @@ export interface FrozenKeyspace {
   readonly size: number;
   /** In hash order. Empty regions are undefined. */
   readonly regions: readonly (Region | undefined)[];
+  readonly creations: KeyCreations | undefined;
 }
 
 /**

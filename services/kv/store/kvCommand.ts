@@ -43,6 +43,7 @@ export const operation = {
   getAndExpire: 16, //     key, optionally an expiry in ms; flags of `set`
   clearSlots: 17, //       slot ranges: first, last, first, last, ...
   batch: 18, //            commands that share one log entry
+  trackCreations: 19, //   none; needs feature level 4
   get: 128, //             key
   length: 129, //          key
   exists: 130, //          keys
@@ -84,13 +85,39 @@ export function isNewerCommand(command: Uint8Array): boolean {
 
 /** Longer queries name many keys, whose values every server would collect needlessly. */
 const loggedQueryBytesMax = 256;
+/** The highest COUNT of a logged SCAN. Every server examines that many keys. */
+const loggedScanCountMax = 1000;
 
 /**
- * Whether a query is short and cheap enough to go through the log as a no-op entry, which orders it
- * with the surrounding writes.
+ * Whether a query may go through the log as a no-op entry, which orders it with the surrounding
+ * writes. Every server runs it, so it must be short and cheap. A server of an earlier release that
+ * does not know the opcode computes an error and changes nothing. `hasOneLog` says whether one
+ * group holds all keys.
  */
-export function mayBeLogged(query: Uint8Array): boolean {
-  return query[0]! < operation.count && query.length <= loggedQueryBytesMax;
+export function mayBeLogged(query: Uint8Array, hasOneLog: boolean): boolean {
+  if (query.length > loggedQueryBytesMax) return false;
+  switch (query[0]) {
+    // The cost of KEYS has no bound.
+    case operation.keys:
+    // EXEC cannot be submitted before it has the result of WATCH.
+    case operation.versions:
+      return false;
+    // The logs of several groups would not order these with the writes.
+    case operation.count:
+    case operation.countSlots:
+    case operation.randomKey:
+      return hasOneLog;
+    case operation.scan:
+      return hasOneLog && scanCountOf(query) <= loggedScanCountMax;
+    default:
+      return true;
+  }
+}
+
+function scanCountOf(query: Uint8Array): number | bigint {
+  const reader = new CommandReader(query);
+  reader.next();
+  return reader.integer();
 }
 
 /**
@@ -201,11 +228,20 @@ function encodeInPlace(
   return bytes.subarray(offset - commandHeaderBytes, ends[to - 1]);
 }
 
-/** Encodes a command from explicit arguments. */
+/** Encodes a command from a fixed number of arguments. */
 export function encodeCommand(
   opcode: number,
   flags: number,
   ...fields: readonly Uint8Array[]
+): Uint8Array {
+  return commandFromFields(opcode, flags, fields);
+}
+
+/** Encodes a command from a list of arguments of any length. */
+export function commandFromFields(
+  opcode: number,
+  flags: number,
+  fields: readonly Uint8Array[],
 ): Uint8Array {
   let size = commandHeaderBytes;
   for (const field of fields) size += fieldSize(field.length);

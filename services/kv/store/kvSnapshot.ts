@@ -5,10 +5,14 @@
  * A snapshot is a sequence of frames, each prefixed with its length as a big-endian u32. The header
  * frame holds `KV`, the format version, the log time and the number of keys. One frame per record
  * follows, in hash order.
+ *
+ * Format 2 is written once key creations are tracked. Its header also holds their first version and
+ * their time, and frames with their cells as varints precede the records.
  */
 import type { IncrementalRestore } from '../../../actors/applying/stateMachine.js';
-import { FieldReader, MalformedDataError, putVarint, varintSize } from '../protocol/fields.js';
+import { FieldReader, MalformedDataError, putVarint } from '../protocol/fields.js';
 import { IncomingBytes } from '../protocol/incomingBytes.js';
+import { creationCellCount, KeyCreations } from './keyCreations.js';
 import type { FrozenKeyspace } from './keyspace.js';
 import { Keyspace } from './keyspace.js';
 import type { Leaf } from './leaf.js';
@@ -17,7 +21,10 @@ import { RecordReader, readValue } from './record.js';
 const sliceBytes = 64 * 1024;
 const frameHeaderBytes = 4;
 const magic = [0x4b, 0x56] as const; // KV
-const formatVersion = 1;
+const plainFormat = 1;
+const creationsFormat = 2;
+/** A varint has at most 8 bytes, so a frame of cells fits in a slice. */
+const cellsPerFrame = 4096;
 
 /**
  * Returns a snapshot whose slices are encoded lazily. It can be iterated more than once. A record
@@ -30,6 +37,15 @@ export function writeKvSnapshot(view: FrozenKeyspace): Iterable<Uint8Array> {
 function* encodeSlices(view: FrozenKeyspace): Generator<Uint8Array> {
   let slice = new Uint8Array(sliceBytes);
   let offset = putHeader(slice, view);
+  const cells = view.creations?.cells ?? [];
+  for (let first = 0; first < cells.length; first += cellsPerFrame) {
+    if (offset + frameHeaderBytes + 8 * cellsPerFrame > slice.length) {
+      yield slice.subarray(0, offset);
+      slice = new Uint8Array(sliceBytes);
+      offset = 0;
+    }
+    offset = putFrame(slice, offset, cells.slice(first, first + cellsPerFrame));
+  }
   for (const leaf of leavesOf(view)) {
     for (let index = 0; index < leaf.size; index++) {
       const size = leaf.recordSize(index);
@@ -58,11 +74,22 @@ function* leavesOf(view: FrozenKeyspace): Generator<Leaf> {
   for (const region of view.regions) if (region !== undefined) yield* region.leaves;
 }
 
-function putHeader(target: Uint8Array, { now, size }: FrozenKeyspace): number {
-  const length = magic.length + 1 + varintSize(now) + varintSize(size);
-  let offset = putLength(target, 0, length);
-  for (const byte of [...magic, formatVersion]) target[offset++] = byte;
-  return putVarint(target, putVarint(target, offset, now), size);
+function putHeader(target: Uint8Array, { now, size, creations }: FrozenKeyspace): number {
+  const numbers =
+    creations === undefined
+      ? [plainFormat, now, size]
+      : [creationsFormat, now, size, creations.firstVersion, creations.time];
+  // A number below 128 is its own varint.
+  return putFrame(target, 0, [...magic, ...numbers]);
+}
+
+/** Writes a frame of varints, and returns its end offset. */
+function putFrame(target: Uint8Array, offset: number, numbers: Iterable<number>): number {
+  const start = offset + frameHeaderBytes;
+  let end = start;
+  for (const number of numbers) end = putVarint(target, end, number);
+  putLength(target, offset, end - start);
+  return end;
 }
 
 function putLength(target: Uint8Array, offset: number, length: number): number {
@@ -84,6 +111,10 @@ export class KvSnapshotReader implements IncrementalRestore {
   #offset = 0;
   /** Expected number of keys. Undefined until the header has been read. */
   #expectedKeyCount: number | undefined;
+  /** Attached to the keyspace last, because restoring a record does not create its key. */
+  #creations: KeyCreations | undefined;
+  /** Number of cells of the key creations that are still to be read. */
+  #missingCellCount = 0;
   #error: Error | undefined;
 
   /** `onFinish` receives the complete keyspace. */
@@ -103,7 +134,8 @@ export class KvSnapshotReader implements IncrementalRestore {
 
   finish(): void {
     this.#guard(() => {
-      if (this.#offset < this.#incoming.end) throw new MalformedDataError('it is truncated');
+      if (this.#offset < this.#incoming.end || this.#missingCellCount > 0)
+        throw new MalformedDataError('it is truncated');
       if (this.#expectedKeyCount === undefined) throw new MalformedDataError('it is empty');
       const { size } = this.#keyspace;
       if (size !== this.#expectedKeyCount) {
@@ -113,6 +145,7 @@ export class KvSnapshotReader implements IncrementalRestore {
       }
     });
     this.#error = new Error('The restore is finished.');
+    this.#keyspace.creations = this.#creations;
     this.#onFinish(this.#keyspace);
   }
 
@@ -140,6 +173,7 @@ export class KvSnapshotReader implements IncrementalRestore {
   #readFrame(bytes: Uint8Array, start: number, end: number): void {
     const frame = bytes.subarray(start, end);
     if (this.#expectedKeyCount === undefined) this.#readHeader(frame);
+    else if (this.#missingCellCount > 0) this.#readCells(frame);
     else putRecord(this.#keyspace, frame);
   }
 
@@ -147,14 +181,25 @@ export class KvSnapshotReader implements IncrementalRestore {
     if (frame[0] !== magic[0] || frame[1] !== magic[1]) {
       throw new MalformedDataError('it was not written by this service');
     }
-    if (frame[2] !== formatVersion) {
+    if (frame[2] !== plainFormat && frame[2] !== creationsFormat) {
       throw new MalformedDataError(
-        `its format is ${frame[2]}, and this release reads ${formatVersion}; use a newer release`,
+        `its format is ${frame[2]}, and this release reads 1 and 2; use a newer release`,
       );
     }
     const reader = new FieldReader(frame, magic.length + 1);
     this.#keyspace.advance(reader.varint());
     this.#expectedKeyCount = reader.varint();
+    if (frame[2] === plainFormat) return;
+    this.#creations = new KeyCreations(reader.varint(), reader.varint());
+    this.#missingCellCount = creationCellCount;
+  }
+
+  #readCells(frame: Uint8Array): void {
+    const { cells } = this.#creations!;
+    for (const reader = new FieldReader(frame); reader.hasMore; this.#missingCellCount--) {
+      if (this.#missingCellCount === 0) throw new MalformedDataError('it has too many cells');
+      cells[cells.length - this.#missingCellCount] = reader.varint();
+    }
   }
 }
 

@@ -23,7 +23,7 @@
  * - Expired keys are removed before an entry is applied. A query never changes the state, so the
  *   host commits a tick before a read once its wall clock has reached `dueMs`.
  * - A key's version is the index of the entry that last wrote it, plus an offset for each group.
- *   WATCH compares versions.
+ *   WATCH compares versions. Those of missing keys come from `keyCreations.ts`.
  * - A malformed command returns an error reply and changes nothing.
  *
  * Limits: strings are the only data type, and all data is in memory. A value has at most 8 MiB, and
@@ -38,8 +38,9 @@ import { slotCount } from './keySlot.js';
 import { Keyspace } from './keyspace.js';
 import { isNewerCommand } from './kvCommand.js';
 import { KvSnapshotReader, writeKvSnapshot } from './kvSnapshot.js';
+import { versionsPerGroup } from './operations/operation.js';
 import { onlyReads, runOperation, runQuery } from './operations/runOperation.js';
-import { failedPrecondition } from './operations/transaction.js';
+import { failedPrecondition, needsCreationTracking } from './operations/transaction.js';
 import { slotOfHash } from './slotRanges.js';
 import { dropSlots, encodeRedirect, exportSlots, fitSlots, importSlots, slotsOf } from './slots.js';
 
@@ -58,18 +59,14 @@ export interface KvStateMachine
   counts(): { readonly keys: number; readonly expires: number };
   /** Memory used by the data, in bytes, including data retained for a snapshot in progress. */
   heldBytes(): number;
+  /** Whether a query is a WATCH of a missing key, while the store does not track key creations. */
+  needsCreationTracking(query: Uint8Array): boolean;
 }
 
 /** Creates an empty store. The server id is unused, since the store is the same on every server. */
 export function kvStateMachine(_id?: ServerId): KvStateMachine {
   return createStateMachine(new Keyspace());
 }
-
-/**
- * Size of each group's range of key versions. The ranges are disjoint, so a migrated key never gets
- * a version that it had in another group.
- */
-const versionsPerGroup = 2 ** 45;
 
 /** Creates an empty store for one group of a sharded cluster. Groups are numbered from 1. */
 export function shardableKvStateMachine(
@@ -90,7 +87,10 @@ export function shardableKvStateMachine(
     onlyReads,
     refuses: (command) => failedPrecondition(keyspace, command),
     take: (chunk, index) => importSlots(keyspace, chunk, versionBase + index),
-    drop: (shards) => dropSlots(keyspace, shards),
+    drop(shards) {
+      keyspace.creations?.recordSlots(shards);
+      dropSlots(keyspace, shards);
+    },
     refusal: ({ why: reason, shard, to }) => encodeRedirect(reason, shard, to),
   };
 }
@@ -123,6 +123,7 @@ function createStateMachine(
     beginRestore,
     counts: () => ({ keys: keyspace.size, expires: keyspace.expiringCount }),
     heldBytes: () => keyspace.heldBytes,
+    needsCreationTracking: (query) => needsCreationTracking(keyspace, query),
   };
 }
 

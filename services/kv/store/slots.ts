@@ -53,6 +53,7 @@ const argumentsBeforeRanges = new Map<number, number>([
 /** All other operations have one key, their first argument, and take the fast path. */
 const multiKeyOpcodes = new Set<number>([
   operation.count,
+  operation.trackCreations,
   ...keysInEveryArgument,
   ...keysInEverySecondArgument,
   ...keysInFirstTwoArguments,
@@ -122,7 +123,7 @@ function slotsOfMultiKeyCommand(command: Uint8Array): readonly number[] {
   if (opcode === operation.transaction) return slotsOfTransaction(command);
   if (opcode === operation.batch) return slotsOfCommands(new CommandReader(command));
   if (opcode === operation.scan) return [...slotsOfScan(command)];
-  if (opcode === operation.count) return [];
+  if (opcode === operation.count || opcode === operation.trackCreations) return [];
   return argumentsBeforeRanges.has(opcode) ? [...slotsOfRanges(command)] : slotsOfKeys(command);
 }
 

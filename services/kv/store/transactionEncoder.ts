@@ -23,7 +23,7 @@ const emptyBuffer: Uint8Array = new Uint8Array(0);
 /** A key under WATCH, with its version at that time. */
 export interface WatchedKey {
   readonly key: Uint8Array;
-  /** Index of the entry that last wrote the key; 0 if the key did not exist. */
+  /** The result of the operation `versions`. */
   version: number;
 }
 

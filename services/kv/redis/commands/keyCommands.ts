@@ -2,7 +2,7 @@
 
 import { databaseOutOfRange, notAnInteger, syntaxError } from '../../protocol/errors.js';
 import { latin1, latin1Bytes } from '../../protocol/latin1.js';
-import { errorReply, type Reply } from '../../protocol/reply.js';
+import { errorReply, ok, type Reply, replyType } from '../../protocol/reply.js';
 import {
   argument,
   argumentText,
@@ -91,10 +91,20 @@ const ttlHandler =
     session.query(encodeCommand(operation.expiry, flags, argument(request, 1), wallMs));
   };
 
-const rename =
-  (flags: number): CommandHandler =>
-  (request, session) =>
-    session.execute(commandFromRequest(operation.rename, flags, request));
+const hasSameKeys = (request: Request) =>
+  latin1(argument(request, 1)) === latin1(argument(request, 2));
+
+const renameIfAbsent: CommandHandler = (request, session) =>
+  session.execute(commandFromRequest(operation.rename, renameFlag.ifAbsent, request));
+
+/** Renaming a key to itself runs as RENAMENX, which keeps its version, so WATCH sees no change. */
+const rename: CommandHandler = (request, session) => {
+  if (!hasSameKeys(request))
+    return session.execute(commandFromRequest(operation.rename, 0, request));
+  session.execute(commandFromRequest(operation.rename, renameFlag.ifAbsent, request), {
+    transformReply: (reply) => (reply[0] === replyType.integer ? ok : reply),
+  });
+};
 
 /** COPY source destination [DB 0] [REPLACE]. */
 const copy: CommandHandler = (request, session) => {
@@ -111,7 +121,7 @@ const copy: CommandHandler = (request, session) => {
       return session.reply(syntaxError);
     }
   }
-  if (latin1(argument(request, 1)) === latin1(argument(request, 2))) {
+  if (hasSameKeys(request)) {
     return session.reply(errorReply('ERR source and destination objects are the same'));
   }
   session.execute(commandFromRequest(operation.copy, flags, request, 1, 3));
@@ -177,14 +187,14 @@ export const keyCommands: readonly RedisCommand[] = [
     'When a key expires, in ms since 1970.',
     ttlHandler(absolute),
   ),
-  command('rename', 3, 'write', twoKeys, 'Renames a key.', rename(0)),
+  command('rename', 3, 'write', twoKeys, 'Renames a key.', rename),
   command(
     'renamenx',
     3,
     'write fast',
     twoKeys,
     'Renames a key unless the new name exists.',
-    rename(renameFlag.ifAbsent),
+    renameIfAbsent,
   ),
   command('copy', -3, 'write denyoom', twoKeys, 'Copies a value to another key.', copy),
 ];

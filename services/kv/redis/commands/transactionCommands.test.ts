@@ -68,6 +68,18 @@ describe('a transaction', () => {
     );
   });
 
+  it('gives each command the reply that it has outside', () => {
+    expectReplies(
+      ['SET a 1', '+OK'],
+      ['MULTI', '+OK'],
+      ['PING', '+QUEUED'],
+      ['RENAME a a', '+QUEUED'],
+      ['RENAME b b', '+QUEUED'],
+      ['CLUSTER GETKEYSINSLOT 15495 1', '+QUEUED'],
+      ['EXEC', '*4\r\n+PONG\r\n+OK\r\n-ERR no such key\r\n*1\r\n$1\r\na'],
+    );
+  });
+
   it('rejects nested MULTI and WATCH without being aborted', () => {
     expectReplies(
       ['MULTI', '+OK'],
@@ -108,6 +120,7 @@ describe('a transaction', () => {
     expect(send('EXEC')).toMatch(
       /^\*6\r\n\+PONG\r\n\$-1\r\n%7\r\n.*\r\n_\r\n\+OK\r\n-ERR DB index is out of range$/s,
     );
+    send('SELECT 0');
     expect(send('GET a')).toBe('_');
     expect(send('CLIENT GETNAME')).toBe('$2\r\nme');
     // A transaction without reads or writes needs no log entry.
@@ -184,6 +197,43 @@ describe('a watched key', () => {
     send('MULTI');
     send('SET done 1');
     expect(send('EXEC'), 'no longer watched').toBe('*1\r\n+OK');
+  });
+
+  /** Watches `a`, which has a value, and `m`, which is missing. Returns whether EXEC then runs. */
+  function commitsAfter(changes: string): boolean {
+    const { port, client } = clients();
+    const [{ send }, other] = [client(), client()];
+    send('MSET a 0 z 0');
+    send(changes.includes('FLUSH') ? 'WATCH m' : 'WATCH a m');
+    for (const change of changes.split('; ')) other.send(change);
+    port.nowMs += 1_000;
+    send('MULTI');
+    return send('EXEC') === '*0';
+  }
+
+  it.each([
+    'SET m 1; DEL m',
+    'INCR m; GETDEL m',
+    'SET m 1 PX 10',
+    'SET m 1; RENAME m x',
+    'RENAME z m; RENAME m z',
+    'COPY z m; EXPIRE m 0',
+    'MSET m 1 x 1; FLUSHALL',
+    'MULTI; SET m 1; DEL m; EXEC',
+  ])('that was missing and is missing again makes EXEC fail: %s', (changes) => {
+    expect(commitsAfter(changes)).toBe(false);
+  });
+
+  it.each([
+    'RENAME a a',
+    'MULTI; RENAME a a; EXEC',
+    'RENAMENX a a; RENAMENX z a; RENAME m m; COPY z a',
+    'SET a 1 NX; SET m 1 XX; MSETNX a 1 m 1',
+    'PERSIST a; GETEX a PERSIST; EXPIRE a 100 XX; EXPIRE m 100',
+    'DEL m; GETDEL m; SET x 1; DEL x',
+    'FLUSHALL',
+  ])('is not changed by %s', (changes) => {
+    expect(commitsAfter(changes)).toBe(true);
   });
 
   it('that is unchanged lets EXEC run, even if other keys changed', () => {

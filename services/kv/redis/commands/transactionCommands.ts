@@ -69,7 +69,8 @@ function queue(
 ): void {
   if (flags.includes('denyoom')) transaction.mayGrow = true;
   if (flags.includes('write') || flags.includes('readonly')) {
-    const record = (command: Uint8Array) => transaction.add(command);
+    const record: RedisSession['execute'] = (command, hooks) =>
+      transaction.add(command, hooks?.transformReply);
     const onReply = (reply: Reply) => transaction.defer(() => reply, reply.length);
     return run!(request, interceptedSession(session, record, onReply));
   }
@@ -91,7 +92,7 @@ function failStoreAccess(): never {
 /** Wraps a session so that a handler's commands and replies go to the given callbacks. */
 function interceptedSession(
   session: RedisSession,
-  onCommand: (command: Uint8Array) => void,
+  onCommand: RedisSession['execute'],
   onReply: (reply: Reply) => void,
 ): RedisSession {
   const { client, frontEnd } = session;

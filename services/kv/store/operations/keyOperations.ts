@@ -96,7 +96,11 @@ export const type: KvOperation = (keyspace, command) =>
   keyspace.get(readArgument(command)) === undefined ? noneTypeReply : stringTypeReply;
 
 /**
- * Returns each key's version, or 0 for a missing key. WATCH records these, and EXEC compares them.
+ * Returns each key's version, which WATCH records and EXEC compares. A missing key has version 0
+ * unless creations are tracked.
  */
-export const versions: KvOperation = (keyspace, command) =>
-  array(readArguments(command).map((key) => integer(keyspace.get(key)?.version ?? 0)));
+export const versions: KvOperation = (keyspace, command) => {
+  const missingVersion = keyspace.creations?.version ?? 0;
+  const keys = readArguments(command);
+  return array(keys.map((key) => integer(keyspace.get(key)?.version ?? missingVersion)));
+};

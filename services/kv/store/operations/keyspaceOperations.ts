@@ -11,11 +11,12 @@ import {
   ok,
   type Reply,
 } from '../../protocol/reply.js';
+import { KeyCreations } from '../keyCreations.js';
 import { slotCount } from '../keySlot.js';
 import type { ByteSpan } from '../record.js';
 import { countKeysIn, hashRangeOf, keyAtRank, readRanges } from '../slotRanges.js';
 import { dropSlots } from '../slots.js';
-import { type KvOperation, readArgument, replyBytesMax } from './operation.js';
+import { type KvOperation, readArgument, replyBytesMax, versionsPerGroup } from './operation.js';
 
 /** Maximum number of keys that one SCAN examines, whatever its COUNT, so others are not starved. */
 const scanKeysMax = 50_000;
@@ -34,6 +35,15 @@ export const clearSlots: KvOperation = (keyspace, command) => {
   const ranges = readRanges(command) ?? [];
   if (countKeysIn(keyspace, ranges) === keyspace.size) keyspace.clear();
   else for (const range of ranges) dropSlots(keyspace, range);
+  return ok;
+};
+
+/**
+ * Starts to track key creations. Missing keys get versions from the upper half of the group's
+ * range, which log indexes never reach.
+ */
+export const trackCreations: KvOperation = (keyspace, _command, version) => {
+  keyspace.creations ??= new KeyCreations(version + versionsPerGroup / 2);
   return ok;
 };
 

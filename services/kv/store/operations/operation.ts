@@ -13,6 +13,12 @@ export const stringBytesMax = 8 * 1024 * 1024;
 export const replyBytesMax = 15 * 1024 * 1024;
 
 /**
+ * Size of each group's range of key versions. The ranges are disjoint, so a migrated key never gets
+ * a version that it had in another group.
+ */
+export const versionsPerGroup = 2 ** 45;
+
+/**
  * Executes a command on a keyspace. It must be deterministic, and must read all its arguments
  * before it changes anything. `version` is the version for written keys; queries get 0.
  */

@@ -5,10 +5,11 @@
  * failing command yields an error reply and does not roll back the others.
  */
 
-import { fieldSize } from '../../protocol/fields.js';
+import { fieldSize, MalformedDataError } from '../../protocol/fields.js';
 import { array, errorReply, nilArray, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import { CommandReader, firstQueryOpcode, operation, setFlag } from '../kvCommand.js';
+import type { ByteSpan } from '../record.js';
 import {
   type KvOperation,
   readArgument,
@@ -92,11 +93,28 @@ function readCommandsIfUnchanged(
 ): Uint8Array[] | undefined {
   let hasChanged = false;
   for (let remaining = command.varint(); remaining > 0; remaining--) {
-    const { version = 0 } = keyspace.get(readArgument(command)) ?? {};
-    if (version !== command.varint()) hasChanged = true;
+    if (!isUnchanged(keyspace, readArgument(command), command.varint())) hasChanged = true;
   }
   const commands = readRemainingFields(command);
   return hasChanged ? undefined : commands;
+}
+
+/** Version 0 means that the key was missing while creations were not tracked. */
+function isUnchanged(keyspace: Keyspace, key: ByteSpan, version: number): boolean {
+  const item = keyspace.get(key);
+  if (item !== undefined) return item.version === version;
+  return version === 0 || keyspace.creations?.isUnchangedSince(key, version) === true;
+}
+
+/** Whether a query is a WATCH of a missing key whose creation would go unnoticed. */
+export function needsCreationTracking(keyspace: Keyspace, query: Uint8Array): boolean {
+  if (query[0] !== operation.versions || keyspace.creations !== undefined) return false;
+  try {
+    return readArguments(new CommandReader(query)).some((key) => keyspace.get(key) === undefined);
+  } catch (error) {
+    if (error instanceof MalformedDataError) return false;
+    throw error;
+  }
 }
 
 function readRemainingFields(command: CommandReader): Uint8Array[] {

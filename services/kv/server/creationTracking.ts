@@ -1,0 +1,59 @@
+/**
+ * Turns on a group's record of key creations (`../store/keyCreations.ts`) when a client first
+ * watches a missing key.
+ *
+ * Servers below feature level 4 would decide EXEC differently, so the leader starts the record with
+ * a log entry that they refuse to read, and only once all servers have that level. Until the entry
+ * is applied, WATCH gets a `busy` redirect, which the front ends of all releases retry. A group
+ * whose clients never watch a missing key writes nothing that prevents a downgrade.
+ */
+import type { Office } from '../../../actors/applying/leaderContext.js';
+import type { StateMachine } from '../../../actors/applying/stateMachine.js';
+import { creationTrackingLevel } from '../../../actors/transport/handshake.js';
+import { type ProposedEntry, proposal } from '../../../machines/entry.js';
+import type { Reply } from '../protocol/reply.js';
+import { encodeCommand, operation } from '../store/kvCommand.js';
+import type { KvStateMachine } from '../store/kvStore.js';
+import { encodeRedirect, slotsOf } from '../store/slots.js';
+
+export type GroupStateMachine = StateMachine<Uint8Array, Reply, Uint8Array, Reply>;
+
+export interface CreationTrackingOptions {
+  readonly group: string;
+  readonly store: Pick<KvStateMachine, 'needsCreationTracking'>;
+  /** Appends an entry and returns true, or rejects it. Calls `onSettled` for an appended entry. */
+  readonly propose: (entry: ProposedEntry, onSettled: () => void) => boolean;
+}
+
+/** Wraps the state machine of a group, which contains `store`. */
+export function withCreationTracking<M extends GroupStateMachine>(
+  stateMachine: M,
+  { group, store, propose }: CreationTrackingOptions,
+): M {
+  let leaderContext: Office<Uint8Array> | undefined;
+  let isProposed = false;
+  const hasOlderServer = () => (leaderContext?.level?.() ?? Infinity) < creationTrackingLevel;
+  return {
+    ...stateMachine,
+    lead(office: Office<Uint8Array>) {
+      leaderContext = office;
+      const leave = stateMachine.lead?.(office);
+      return () => {
+        leaderContext = undefined;
+        leave?.();
+      };
+    },
+    query(query: Uint8Array) {
+      if (!store.needsCreationTracking(query) || hasOlderServer())
+        return stateMachine.query!(query);
+      if (leaderContext !== undefined && !isProposed) {
+        const entry = proposal('level4Command', encodeCommand(operation.trackCreations, 0));
+        isProposed = propose(entry, () => {
+          isProposed = false;
+        });
+      }
+      const [slot = 0] = slotsOf(query) as readonly number[];
+      return encodeRedirect('busy', slot, group);
+    },
+  };
+}

@@ -1,0 +1,87 @@
+/**
+ * Remembers when keys were created, so that WATCH notices a missing key that was created and
+ * removed again. A key that is missing at WATCH and at EXEC has changed exactly if it was created
+ * in between, so deletion, expiry and FLUSHALL need no record.
+ *
+ * It is a Bloom filter of timestamps, with a fixed size. A logical clock counts creations, and each
+ * creation writes the time into three cells that the key's hash selects. WATCH reads the clock as
+ * the version of a missing key. At EXEC, one cell that is no newer proves that the key was not
+ * created. A further cell for each slot records when the slot left this group.
+ *
+ * The filter never misses a creation. It reports a false one with a probability of about 10^-6
+ * after 1,000 other creations, 0.1% after 10,000, and 30% after 100,000.
+ *
+ * This is replicated state, so its size and its hash function must never change.
+ */
+import type { Shards } from '../../shardable/shardRanges.js';
+import { keySlot, slotCount } from './keySlot.js';
+import type { ByteSpan } from './record.js';
+
+const keyCellCount = 2 ** 18;
+const cellsPerKey = 3;
+
+/** The number of cells: those of the keys, followed by one for each slot. */
+export const creationCellCount = keyCellCount + slotCount;
+
+export class KeyCreations {
+  /** The version of a missing key at time 0. No stored key has this version or a higher one. */
+  readonly firstVersion: number;
+  /** The logical clock. */
+  time: number;
+  /** The time of the latest write to each cell; 0 if there was none. */
+  readonly cells: Float64Array;
+
+  constructor(firstVersion: number, time = 0, cells = new Float64Array(creationCellCount)) {
+    this.firstVersion = firstVersion;
+    this.time = time;
+    this.cells = cells;
+  }
+
+  /** The current version of every missing key. */
+  get version(): number {
+    return this.firstVersion + this.time;
+  }
+
+  recordKey(key: ByteSpan): void {
+    const hash = hashOf(key);
+    this.time++;
+    for (let probe = 0; probe < cellsPerKey; probe++) this.cells[cellOf(hash, probe)] = this.time;
+  }
+
+  /** Counts all keys of these slots as created, because another group may create them unseen. */
+  recordSlots({ first, last }: Shards): void {
+    this.cells.fill(++this.time, keyCellCount + first, keyCellCount + last + 1);
+  }
+
+  /** Whether `version` came from this group, and the key has certainly not been created since. */
+  isUnchangedSince(key: ByteSpan, version: number): boolean {
+    const time = version - this.firstVersion;
+    if (time < 0 || time > this.time) return false;
+    if (this.cells[keyCellCount + keySlot(key.bytes, key.start, key.end)]! > time) return false;
+    const hash = hashOf(key);
+    for (let probe = 0; probe < cellsPerKey; probe++) {
+      if (this.cells[cellOf(hash, probe)]! <= time) return true;
+    }
+    return false;
+  }
+
+  copy(): KeyCreations {
+    return new KeyCreations(this.firstVersion, this.time, this.cells.slice());
+  }
+}
+
+/** FNV-1a. `keyHash` would not do: it has only 16 bits for keys that share a hash tag. */
+function hashOf({ bytes, start, end }: ByteSpan): number {
+  let hash = 0x811c9dc5;
+  for (let offset = start; offset < end; offset++)
+    hash = Math.imul(hash ^ bytes[offset]!, 0x01000193);
+  return hash;
+}
+
+/** Derives an independent cell for each probe, with the finalizer of MurmurHash3. */
+function cellOf(hash: number, probe: number): number {
+  let mixed = hash ^ Math.imul(probe, 0x9e3779b9);
+  mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);
+  mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
+  return (mixed ^ (mixed >>> 16)) & (keyCellCount - 1);
+}
