@@ -4,7 +4,7 @@
  */
 
 import { type Reply, replyType } from './protocol/reply.js';
-import { encodeCommand, operation } from './store/kvCommand.js';
+import { commandFromFields, encodeCommand, operation } from './store/kvCommand.js';
 
 /** A clerk's connection: a client with a session, or a server. Commands and replies are bytes. */
 export interface ClerkConnection {
@@ -48,13 +48,13 @@ export class Clerk {
   /** Sets the value of `key`. */
   async put(key: string, value: string): Promise<void> {
     const args = [encoder.encode(key), encoder.encode(value)];
-    throwIfError(await this.#connection.execute(encodeCommand(operation.set, 0, ...args)));
+    throwIfError(await this.#connection.execute(commandFromFields(operation.set, 0, args)));
   }
 
   /** Appends to the value of `key`. A missing key counts as empty. */
   async append(key: string, value: string): Promise<void> {
     const args = [encoder.encode(key), encoder.encode(value)];
-    throwIfError(await this.#connection.execute(encodeCommand(operation.append, 0, ...args)));
+    throwIfError(await this.#connection.execute(commandFromFields(operation.append, 0, args)));
   }
 }
 

@@ -45,7 +45,7 @@ export interface GroupsPortOptions {
   /** Returns the connection to a group that is not hosted here, always the same one. */
   readonly remote: (name: string) => GroupAccess;
   /** The members of `CommandPort` that describe this process and need no routing. */
-  readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'slots'>;
+  readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'isSharded' | 'slots'>;
   readonly clock: Clock;
   /** How long a command waits for slots that no group currently serves, in ms. Default 5,000. */
   readonly timeoutMs?: number;
@@ -105,6 +105,10 @@ export class GroupsPort implements CommandPort {
 
   sendOverdueHeartbeats(): void {
     this.#options.processInfo.sendOverdueHeartbeats?.();
+  }
+
+  get isSharded(): boolean {
+    return !this.#singleGroup.isActive;
   }
 
   get memory() {

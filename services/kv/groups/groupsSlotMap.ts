@@ -44,7 +44,7 @@ export class GroupsSlotMap implements SlotMap {
     const [first] = sortByGroupName(
       this.#options.hosted.map(({ name, serverId }) => [name, serverId]),
     );
-    return processId(...first!);
+    return processId(first![0], first![1]);
   }
 
   get planNumber(): number {

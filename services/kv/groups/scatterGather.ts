@@ -9,7 +9,7 @@ import { latin1 } from '../protocol/latin1.js';
 import { array, errorReply, integer, nil, ok, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
-import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
+import { CommandReader, commandFromFields, operation } from '../store/kvCommand.js';
 import { replyBytesMax } from '../store/operations/operation.js';
 import { rangeArguments } from '../store/slotRanges.js';
 import { slotsOf } from '../store/slots.js';
@@ -75,7 +75,7 @@ export class ScatterGather {
   /** FLUSHALL. It is not atomic across groups. */
   #clear(slots: Slots, done: OnOutcome): void {
     const encodeFor = (ranges: readonly Shards[]) =>
-      encodeCommand(operation.clearSlots, 0, ...rangeArguments(ranges));
+      commandFromFields(operation.clearSlots, 0, rangeArguments(ranges));
     this.#scatterGather(
       { kind: 'execute', slots, encodeFor, onPartReply: () => {}, finalReply: () => ok },
       done,
@@ -86,7 +86,7 @@ export class ScatterGather {
   #count(slots: Slots, done: OnOutcome): void {
     let count = 0;
     const encodeFor = (ranges: readonly Shards[]) =>
-      encodeCommand(operation.countSlots, 0, ...rangeArguments(ranges));
+      commandFromFields(operation.countSlots, 0, rangeArguments(ranges));
     const onPartReply = (reply: Reply) => {
       count += Number(latin1(reply, 1));
     };
@@ -101,10 +101,10 @@ export class ScatterGather {
     const keys: Reply[] = [];
     let bytes = 0;
     const encodeFor = (ranges: readonly Shards[]) =>
-      encodeCommand(operation.keys, 0, pattern, ...rangeArguments(ranges));
+      commandFromFields(operation.keys, 0, [pattern, ...rangeArguments(ranges)]);
     const onPartReply = (reply: Reply) => {
       bytes += reply.length;
-      if (bytes <= replyBytesMax) keys.push(...elementsOf(reply));
+      if (bytes <= replyBytesMax) for (const key of elementsOf(reply)) keys.push(key);
     };
     const finalReply = () => (bytes <= replyBytesMax ? array(keys) : tooManyKeys);
     this.#scatterGather({ kind: 'query', slots, encodeFor, onPartReply, finalReply }, done);
@@ -114,7 +114,7 @@ export class ScatterGather {
   #randomKey(position: Uint8Array, slots: Slots, done: OnOutcome): void {
     const keys: Reply[] = [];
     const encodeFor = (ranges: readonly Shards[]) =>
-      encodeCommand(operation.randomKey, 0, position, ...rangeArguments(ranges));
+      commandFromFields(operation.randomKey, 0, [position, ...rangeArguments(ranges)]);
     const onPartReply = (reply: Reply) => {
       if (reply[0] !== replyType.nil) keys.push(reply);
     };

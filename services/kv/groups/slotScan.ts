@@ -9,7 +9,7 @@ import { latin1, latin1Bytes } from '../protocol/latin1.js';
 import { array, bulkText, type Reply, replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { slotCount } from '../store/keySlot.js';
-import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
+import { CommandReader, commandFromFields, operation } from '../store/kvCommand.js';
 import { hashRangeOf, readRanges, slotOfHash } from '../store/slotRanges.js';
 import type { RoutingTable } from './routingTable.js';
 import type { ShardRouter } from './shardRouter.js';
@@ -54,13 +54,11 @@ export class SlotScan {
     const slots = this.#slotsWithSameOwner(first, Math.min(span, range.last - first + 1));
     const last = first + slots.length - 1;
     const numbers = [cursor, scan.count].map((number) => latin1Bytes(String(number)));
-    const bytes = encodeCommand(
-      operation.scan,
-      0,
+    const bytes = commandFromFields(operation.scan, 0, [
       ...numbers,
       scan.pattern,
       latin1Bytes(String(last)),
-    );
+    ]);
     const onRedirect =
       last === first ? undefined : () => this.#scanFrom(scan, cursor, slots.length >> 1);
     const done = (outcome: PortOutcome) => this.#onPage(scan, { first, last }, outcome);

@@ -16,7 +16,7 @@ import { replyType } from '../protocol/reply.js';
 import type { OnOutcome, PortOutcome } from '../redis/commandPort.js';
 import { mayHaveLongReply } from '../redis/replyWindow.js';
 import { slotCount } from '../store/keySlot.js';
-import { encodeCommand, firstQueryOpcode, operation } from '../store/kvCommand.js';
+import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
 import type { SlotRequest } from './shardRouter.js';
 
 /** Limits of a batch, which servers apply without interruption. */
@@ -122,7 +122,11 @@ export class SlotSequencer {
   ): void {
     const isBatch = commands.length > 1;
     const bytes = isBatch
-      ? encodeCommand(operation.batch, 0, ...commands.map((queued) => queued.command))
+      ? commandFromFields(
+          operation.batch,
+          0,
+          commands.map((queued) => queued.command),
+        )
       : commands[0]!.command;
     const done: OnOutcome = (outcome) => {
       const outcomes = isBatch ? outcomesOf(outcome, commands.length) : [outcome];
@@ -178,13 +182,17 @@ function tryAddToBatch(batch: Batch, commands: readonly QueuedCommand[]): boolea
   return true;
 }
 
-/** Returns the head of a queue, extended while commands have one slot and short replies. */
+/**
+ * Returns the head of a queue, extended by reads and by writes with short replies, while they have
+ * one slot. A batch stops by itself before its replies get too long.
+ */
 function batchablePrefix(queue: readonly QueuedCommand[]): QueuedCommand[] {
   let length = 0;
   let bytes = 0;
   for (const { command, slots } of queue) {
     bytes += command.length;
-    const fits = slots.length === 1 && !mayHaveLongReply(command) && bytes <= batchBytesMax;
+    const isBatchable = command[0]! >= firstQueryOpcode || !mayHaveLongReply(command);
+    const fits = slots.length === 1 && isBatchable && bytes <= batchBytesMax;
     if (!fits || length === batchLengthMax) break;
     length++;
   }

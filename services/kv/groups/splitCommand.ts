@@ -7,7 +7,7 @@ import { FieldReader } from '../protocol/fields.js';
 import { latin1 } from '../protocol/latin1.js';
 import { array, integer, ok, type Reply, replyType } from '../protocol/reply.js';
 import { keySlot } from '../store/keySlot.js';
-import { CommandReader, encodeCommand, operation } from '../store/kvCommand.js';
+import { CommandReader, commandFromFields, operation } from '../store/kvCommand.js';
 import { slotsOf } from '../store/slots.js';
 import { TransactionEncoder, type WatchedKey } from '../store/transactionEncoder.js';
 
@@ -88,7 +88,7 @@ function splitByKeys(command: Uint8Array, groupOf: SlotOwnerLookup): CommandPart
     // A single value is fetched with GET, which avoids copying it into an array.
     const groupOpcode =
       opcode === operation.getAll && groupItems.length === 1 ? operation.get : opcode;
-    commands.set(group, encodeCommand(groupOpcode, flags, ...groupItems));
+    commands.set(group, commandFromFields(groupOpcode, flags, groupItems));
   }
   return { commands, mergeReplies: (replies) => mergeKeyReplies(opcode, keyGroups, replies) };
 }

@@ -48,6 +48,16 @@ const done: ForwardAnswer = { type: 'done', index: 1, bytes: new Uint8Array() };
 const notDone: ForwardAnswer = { type: 'notDone', reason: 'no leader' };
 
 describe('RemoteGroup', () => {
+  it('keeps track of the deadlines of 200,000 requests', () => {
+    const { clock, log, query, takeRequests } = setUp();
+    query('a');
+    takeRequests()[0]!.respond(done);
+    clock.advance(500);
+    for (let n = 0; n < 200_000; n++) query('b');
+    clock.advance(1_000);
+    expect(log.length).toBe(200_001);
+  });
+
   it('sends requests immediately and in order', () => {
     const { execute, query, takeRequests, log } = setUp();
     execute('a');

@@ -145,7 +145,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     this.#rejected = this.#rejected.filter((request) => !isExpired(request));
     this.#queued = this.#queued.filter((request) => !isExpired(request));
     const pending = [...this.#inFlight.all(), ...this.#rejected, ...this.#queued];
-    const nextMs = Math.min(...pending.map(({ deadlineMs }) => deadlineMs));
+    const nextMs = pending.reduce((ms, { deadlineMs }) => Math.min(ms, deadlineMs), Infinity);
     const { clock } = this.#options;
     this.#cancelExpiry =
       pending.length === 0

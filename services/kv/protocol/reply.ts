@@ -89,7 +89,10 @@ export function mapReply(entries: readonly (readonly [string, Reply])[]): Reply 
 }
 
 export function withRespVersion(version: number, reply: Reply): Reply {
-  return new Uint8Array([replyType.withRespVersion, version, ...reply]);
+  const wrapped = new Uint8Array(2 + reply.length);
+  wrapped.set([replyType.withRespVersion, version]);
+  wrapped.set(reply, 2);
+  return wrapped;
 }
 
 function withTypeByte(type: number, content: Uint8Array): Reply {

@@ -33,6 +33,8 @@ export interface CommandPort {
   readonly memory?: DataMemory | undefined;
   /** Implements the RAFTCHART commands. If absent, they return an error. */
   readonly admin?: ProcessAdmin | undefined;
+  /** Whether the keys are divided among several logs, which are not ordered among each other. */
+  readonly isSharded?: boolean;
   /** The owners of the slots. If absent, this port serves all slots. */
   readonly slots?: SlotMap | undefined;
 }

@@ -109,12 +109,12 @@ describe('commands whose replies may be long', () => {
   });
 });
 
-it('submits FLUSHALL alone, and DBSIZE only after earlier requests have completed', () => {
+it('submits FLUSHALL alone, and DBSIZE of several groups only after earlier requests', () => {
   const pending: [string, (outcome: PortOutcome) => void][] = [];
   const submit = (command: Uint8Array, done: (outcome: PortOutcome) => void) =>
     pending.push([Object.entries(operation).find(([, code]) => code === command[0])![0], done]);
   const pipeline = new Pipeline(
-    { execute: submit, query: submit } as unknown as CommandPort,
+    { execute: submit, query: submit, isSharded: true } as unknown as CommandPort,
     () => {},
   );
   const { set, clear, count, get } = operation;

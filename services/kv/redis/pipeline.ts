@@ -197,7 +197,8 @@ export class Pipeline {
     if (this.#inFlightCount === 0) return false;
     if (this.#isExclusive || isExclusive(command)) return true;
     if (isWrite === this.#isWriting) return false;
-    return isWrite || this.#loggedReadCount >= loggedReadsMax || !mayBeLogged(command);
+    if (isWrite || this.#loggedReadCount >= loggedReadsMax) return true;
+    return !mayBeLogged(command, this.#port.isSharded !== true);
   }
 
   #submit(request: PendingRequest, command: Uint8Array): void {

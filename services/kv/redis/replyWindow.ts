@@ -31,7 +31,7 @@ export class ReplyWindow {
   }
 }
 
-/** Whether a command's reply can contain stored values, which may be of any length. */
+/** Whether a command's reply can contain copies of stored values or keys, of any length. */
 export function mayHaveLongReply(command: Uint8Array): boolean {
   switch (command[0]) {
     case operation.set:
@@ -40,6 +40,9 @@ export function mayHaveLongReply(command: Uint8Array): boolean {
     case operation.getAndExpire:
     case operation.transaction:
     case operation.getAll:
+    case operation.getRange:
+    case operation.scan:
+    case operation.randomKey:
       return true;
     default:
       return false;

@@ -20,7 +20,7 @@ import {
 } from '../../protocol/reply.js';
 import { argument, argumentText, integerArgument } from '../../protocol/request.js';
 import { keySlot, slotCount } from '../../store/keySlot.js';
-import { encodeCommand, operation } from '../../store/kvCommand.js';
+import { commandFromFields, encodeCommand, operation } from '../../store/kvCommand.js';
 import { hashRangeOf, rangeArguments } from '../../store/slotRanges.js';
 import type { RedisSession } from '../session.js';
 import { type SlotGroup, type SlotProcess, standaloneSlotMap } from '../slotMap.js';
@@ -209,7 +209,7 @@ const countKeys: CommandHandler = (request, session) => {
   if (slot === undefined) return session.reply(notAnInteger);
   if (!isSlot(slot)) return session.reply(errorReply('ERR Invalid slot'));
   const range = { first: Number(slot), last: Number(slot) };
-  session.query(encodeCommand(operation.countSlots, 0, ...rangeArguments([range])));
+  session.query(commandFromFields(operation.countSlots, 0, rangeArguments([range])));
 };
 
 const getKeys: CommandHandler = (request, session) => {

@@ -19,7 +19,7 @@ import {
   keyword,
   type Request,
 } from '../../protocol/request.js';
-import { encodeCommand, operation, scanFlag } from '../../store/kvCommand.js';
+import { commandFromFields, operation, scanFlag } from '../../store/kvCommand.js';
 import { rangeArguments } from '../../store/slotRanges.js';
 import type { RedisSession } from '../session.js';
 import { type CommandHandler, command, noKeys, type RedisCommand } from './command.js';
@@ -49,7 +49,7 @@ const scan: CommandHandler = (request, session) => {
   if (ledSlots?.length === 0) return session.reply(emptyScanReply);
   const flags = ledSlots === undefined ? 0 : scanFlag.ranges;
   const ranges = rangeArguments(ledSlots ?? []);
-  session.query(encodeCommand(operation.scan, flags, ...numbers, pattern, ...ranges));
+  session.query(commandFromFields(operation.scan, flags, [...numbers, pattern, ...ranges]));
 };
 
 interface ScanOptions {
@@ -83,21 +83,23 @@ const keys: CommandHandler = (request, session) => {
   const ledSlots = ownSlots(session);
   if (ledSlots?.length === 0) return session.reply(emptyArray);
   const pattern = argument(request, 1);
-  session.query(encodeCommand(operation.keys, 0, pattern, ...rangeArguments(ledSlots ?? [])));
+  session.query(commandFromFields(operation.keys, 0, [pattern, ...rangeArguments(ledSlots ?? [])]));
 };
 
 const randomKey: CommandHandler = (_request, session) => {
   const ledSlots = ownSlots(session);
   if (ledSlots?.length === 0) return session.reply(nil);
   const position = latin1Bytes(String(Math.floor(session.frontEnd.random() * 2 ** 32)));
-  session.query(encodeCommand(operation.randomKey, 0, position, ...rangeArguments(ledSlots ?? [])));
+  session.query(
+    commandFromFields(operation.randomKey, 0, [position, ...rangeArguments(ledSlots ?? [])]),
+  );
 };
 
 const count: CommandHandler = (_request, session) => {
   const ledSlots = ownSlots(session);
   if (ledSlots?.length === 0) return session.reply(integer(0));
   const opcode = ledSlots === undefined ? operation.count : operation.countSlots;
-  session.query(encodeCommand(opcode, 0, ...rangeArguments(ledSlots ?? [])));
+  session.query(commandFromFields(opcode, 0, rangeArguments(ledSlots ?? [])));
 };
 
 const clear: CommandHandler = (request, session) => {
@@ -106,7 +108,7 @@ const clear: CommandHandler = (request, session) => {
   const ledSlots = ownSlots(session);
   if (ledSlots?.length === 0) return session.reply(ok);
   const opcode = ledSlots === undefined ? operation.clear : operation.clearSlots;
-  session.execute(encodeCommand(opcode, 0, ...rangeArguments(ledSlots ?? [])));
+  session.execute(commandFromFields(opcode, 0, rangeArguments(ledSlots ?? [])));
 };
 
 /**

@@ -1,0 +1,33 @@
+/** Commands and replies with more elements than a function call can take as arguments. */
+import { expect, it } from 'vitest';
+import { FieldReader } from '../protocol/fields.js';
+import { latin1, latin1Bytes } from '../protocol/latin1.js';
+import type { Reply } from '../protocol/reply.js';
+import { commandFromFields, operation } from '../store/kvCommand.js';
+import { MovingGroups } from './movingGroups.fixture.js';
+
+function lengthOf(reply: Reply): number {
+  let length = 0;
+  for (const reader = new FieldReader(reply, 1); reader.hasMore; reader.next()) length++;
+  return length;
+}
+
+it('runs MSET, KEYS, MGET and DEL on 300,000 keys of two groups', () => {
+  const groups = new MovingGroups(['main', 'main/2']);
+  groups.move('main', 'main/2', { first: 0, last: 8_191 });
+  const port = groups.process();
+  const run = (kind: 'execute' | 'query', opcode: number, fields: readonly Uint8Array[]) => {
+    let reply: Reply = latin1Bytes('none');
+    port[kind](commandFromFields(opcode, 0, fields), (outcome) => {
+      if (outcome.type === 'done') reply = outcome.value;
+    });
+    groups.clock.advance(1_000);
+    return reply;
+  };
+  const keys = Array.from({ length: 300_000 }, (_, n) => latin1Bytes(String(n)));
+  const pairs = keys.flatMap((key) => [key, key]);
+  expect(latin1(run('execute', operation.setAll, pairs))).toBe('+OK');
+  expect(lengthOf(run('query', operation.keys, [latin1Bytes('*')]))).toBe(keys.length);
+  expect(lengthOf(run('query', operation.getAll, keys))).toBe(keys.length);
+  expect(latin1(run('execute', operation.remove, keys))).toBe(`:${keys.length}`);
+});
