@@ -140,56 +140,6 @@ describe('ioredis', () => {
   });
 });
 
-/** Starts a server whose first write takes effect but is reported with an unknown outcome. */
-async function startLosingFirstReply() {
-  const local = localPort();
-  const firstWrite = { isPending: true };
-  const port: CommandPort = {
-    ...local,
-    execute(command, done) {
-      local.execute(command, (outcome) => {
-        done(firstWrite.isPending ? { type: 'unknown', reason: 'the leader is gone' } : outcome);
-        firstWrite.isPending = false;
-      });
-    },
-  };
-  return start({ port });
-}
-
-describe('a write with an unknown outcome', () => {
-  it('is resent by ioredis unless both of its retry options are off', async () => {
-    const retrying = new Redis({
-      port: (await startLosingFirstReply()).tcpPort,
-      host: '127.0.0.1',
-    });
-    cleanups.push(() => retrying.disconnect());
-    expect(await retrying.incr('n')).toBe(2);
-    const noRetryOptions = { autoResendUnfulfilledCommands: false, maxRetriesPerRequest: 0 };
-    const nonRetrying = new Redis({
-      port: (await startLosingFirstReply()).tcpPort,
-      host: '127.0.0.1',
-      ...noRetryOptions,
-    });
-    cleanups.push(() => nonRetrying.disconnect());
-    nonRetrying.on('error', () => {});
-    await new Promise((resolve) => nonRetrying.once('ready', resolve));
-    await expect(nonRetrying.incr('n')).rejects.toThrow('max retries');
-    await new Promise((resolve) => nonRetrying.once('ready', resolve));
-    expect(await nonRetrying.get('n')).toBe('1');
-  });
-
-  it('is reported as an error by node-redis', async () => {
-    const redis = createClient({
-      socket: nodeRedisSocket((await startLosingFirstReply()).tcpPort),
-    });
-    redis.on('error', () => {});
-    await redis.connect();
-    cleanups.push(() => redis.destroy());
-    await expect(redis.incr('n')).rejects.toThrow();
-    expect(await redis.get('n')).toBe('1');
-  });
-});
-
 describe('ioredis', () => {
   it('finds the server through a Sentinel and accepts it as a master', async () => {
     const { tcpPort } = await start();
@@ -211,6 +161,19 @@ describe('ioredis', () => {
     const redis = new Redis({ sentinels, name: 'main', sentinelRetryStrategy: () => null });
     cleanups.push(() => redis.disconnect());
     expect(await redis.set('a', '1')).toBe('OK');
+  });
+
+  it('cannot flush database 0 when it is configured for database 1', async () => {
+    const { tcpPort, port } = await start();
+    const [owner, stranger] = [0, 1].map((db) => new Redis(tcpPort, '127.0.0.1', { db }));
+    cleanups.push(
+      () => owner!.disconnect(),
+      () => stranger!.disconnect(),
+    );
+    stranger!.on('error', () => {});
+    await owner!.set('kept', '1');
+    await expect(stranger!.flushdb()).rejects.toThrow('SELECT 0');
+    expect(port.store.counts().keys).toBe(1);
   });
 
   it('supports MULTI and WATCH', async () => {
@@ -265,6 +228,13 @@ describe.skipIf(areToolsMissing)('redis-cli and redis-benchmark', () => {
     const protocol = Array.from({ length: 1000 }, (_, n) => encodeWords(['SET', `k${n}`, '1']));
     expect(await cli(['--pipe'], protocol.join(''))).toContain('errors: 0, replies: 1000');
     expect(await cli(['DBSIZE'])).toBe('1002');
+  });
+
+  it('redis-cli works in cluster mode with one group, which redis-benchmark refuses', async () => {
+    const port = String((await start()).tcpPort);
+    expect((await runTool('redis-cli', ['-c', '-p', port, 'INCR', 'n'])).stdout).toBe('1\n');
+    const { error } = await runTool('redis-benchmark', ['--cluster', '-p', port, '-n', '1']);
+    expect(error?.message).toContain('Invalid cluster: 1 node');
   });
 
   it('redis-benchmark runs without errors', async () => {

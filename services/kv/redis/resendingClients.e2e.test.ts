@@ -1,0 +1,127 @@
+/** What real clients do when the outcome of a write is unknown, as `docs/redis.md` lists it. */
+import process from 'node:process';
+import { promisify } from 'node:util';
+import { Cluster, Redis } from 'ioredis';
+import { createClient, createCluster } from 'redis';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { eventually, hangTimeoutMs } from '../../../properties/support/eventually.js';
+import { localPort } from './commandPort.contract.js';
+import type { CommandPort } from './commandPort.js';
+import { redisServer } from './nodeRedisServer.js';
+import { runTool } from './redisTools.fixture.js';
+import { testFrontEnd } from './testClient.fixture.js';
+
+/** Starts a server whose first write takes effect but is reported with an unknown outcome. */
+async function startLosingFirstReply() {
+  const local = localPort();
+  let writeCount = 0;
+  const port: CommandPort = {
+    ...local,
+    execute: (command, done) =>
+      local.execute(command, (outcome) =>
+        done(writeCount++ === 0 ? { type: 'unknown', reason: 'the leader is gone' } : outcome),
+      ),
+  };
+  const server = redisServer({ port, tcpPort: 0, lingerMs: 300 });
+  await promisify((done: (error?: Error) => void) => server.listen(done))();
+  onTestFinished(() => new Promise<void>((resolve) => server.close(resolve)));
+  const counter = () => Number(testFrontEnd(local).connect().send('GET', 'n').split('\r\n')[1]);
+  return { address: { host: '127.0.0.1', port: server.tcpPort }, counter };
+}
+
+async function whenReady<Client extends Redis | Cluster>(client: Client): Promise<Client> {
+  onTestFinished(() => client.disconnect());
+  client.on('error', () => {});
+  await eventually(() => expect(client.status).toBe('ready'));
+  return client;
+}
+
+describe('ioredis', () => {
+  const noResend = { autoResendUnfulfilledCommands: false, maxRetriesPerRequest: 0 };
+
+  it('resends by default', async () => {
+    const { address } = await startLosingFirstReply();
+    const redis = await whenReady(new Redis(address));
+    expect(await redis.incr('n')).toBe(2);
+  });
+
+  it('reports an error with both options', async () => {
+    const { address } = await startLosingFirstReply();
+    const redis = await whenReady(new Redis({ ...address, ...noResend }));
+    await expect(redis.incr('n')).rejects.toThrow('max retries');
+    await eventually(async () => expect(await redis.get('n')).toBe('1'));
+  });
+
+  it('leaves the promise pending with autoResendUnfulfilledCommands alone', async () => {
+    const { address, counter } = await startLosingFirstReply();
+    const redis = await whenReady(new Redis({ ...address, autoResendUnfulfilledCommands: false }));
+    const reconnected = new Promise((resolve) => redis.once('ready', resolve));
+    const laterReply = reconnected.then(() => redis.ping());
+    expect(await Promise.race([redis.incr('n'), laterReply])).toBe('PONG');
+    expect(counter()).toBe(1);
+  });
+
+  it.each([
+    ['by default', {}],
+    ['with the options of a plain client', { redisOptions: noResend }],
+  ])('resends as a Cluster %s', async (_, options) => {
+    const { address } = await startLosingFirstReply();
+    const cluster = new Cluster([address], { slotsRefreshTimeout: hangTimeoutMs, ...options });
+    expect(await (await whenReady(cluster)).incr('n')).toBe(2);
+  });
+
+  it('reports an error as a Cluster with retryDelayOnFailover: 0', async () => {
+    const { address, counter } = await startLosingFirstReply();
+    const options = { redisOptions: noResend, retryDelayOnFailover: 0 };
+    const cluster = new Cluster([address], { slotsRefreshTimeout: hangTimeoutMs, ...options });
+    await expect((await whenReady(cluster)).incr('n')).rejects.toThrow();
+    await eventually(async () => expect(await cluster.get('n')).toBe('1'));
+    expect(counter()).toBe(1);
+  });
+});
+
+describe('node-redis', () => {
+  const socket = { connectTimeout: hangTimeoutMs };
+
+  it.each(['createClient', 'createCluster'])('reports an error with %s', async (name) => {
+    const { address } = await startLosingFirstReply();
+    const redis =
+      name === 'createClient'
+        ? createClient({ socket: { ...address, ...socket } })
+        : createCluster({ rootNodes: [{ socket: address }], defaults: { socket } });
+    redis.on('error', () => {});
+    await redis.connect();
+    onTestFinished(() => redis.destroy());
+    await expect(redis.incr('n')).rejects.toThrow();
+    await eventually(async () => expect(await redis.get('n')).toBe('1'));
+  });
+});
+
+/** `PYTHON` names an interpreter that has redis-py. */
+const runPython = (script: string) => runTool(process.env.PYTHON ?? 'python3', ['-c', script]);
+const redisPyMajor = Number((await runPython('import redis; print(redis.VERSION[0])')).stdout);
+if (redisPyMajor < 7) console.warn('redis-py 7 or newer is not installed: skipping its tests.');
+
+describe.skipIf(redisPyMajor < 7)('redis-py', () => {
+  const noResend = 'retry=Retry(NoBackoff(), 0)';
+
+  it.each([
+    ['Redis', '', '2', 2],
+    ['Redis', noResend, 'error', 1],
+    ['RedisCluster', '', '2', 2],
+    ['RedisCluster', noResend, 'error', 1],
+  ])('%s(%s) gives %s', async (client, options, result, writeCount) => {
+    const { address, counter } = await startLosingFirstReply();
+    const { stdout, error } = await runPython(`
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+client = redis.${client}(host='${address.host}', port=${address.port}, ${options})
+try:
+    print(client.incr('n'))
+except redis.ConnectionError:
+    print('error')
+`);
+    expect([error, stdout.trim(), counter()]).toEqual([null, result, writeCount]);
+  });
+});
