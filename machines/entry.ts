@@ -16,6 +16,7 @@ export const entryKinds = [
   'closeSession', //  closes a client session
   'tick', //          only advances log time
   'newerCommand', //  a command that earlier releases would apply differently
+  'level4Command', // a command that servers below feature level 4 would apply differently
 ] as const;
 
 /** The kind of a log entry: a client command or one of the internal kinds. */

@@ -178,6 +178,7 @@ describe('the applier', () => {
       'tick 5000',
       'tick 6000',
       'command 7',
+      'command 8',
     ]);
     expect(reported.slice(1, 6).map(([, value]) => value)).toEqual(Array(5).fill(undefined));
   });

@@ -153,6 +153,7 @@ export class Applier {
     switch (entry.kind) {
       case 'command':
       case 'newerCommand':
+      case 'level4Command':
         return entry.sessionId === 0 ? this.#applyCommand(entry) : this.#applyDeduplicated(entry);
       case 'openSession':
         this.#sessions.open(entry);

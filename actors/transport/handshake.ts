@@ -7,7 +7,6 @@
  * operator intervenes. Clients are anonymous, and may only send requests.
  */
 
-import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
 import { oneLine, quoted } from '../oneLine.js';
 import { wireVersion } from '../wire/wire.js';
@@ -32,8 +31,14 @@ export const wireVersions = { lowest: wireVersion, highest: wireVersion } as con
  */
 export const newerCommandLevel = 2;
 
+/**
+ * The feature level that introduced entries of kind `level4Command`, with which the key-value store
+ * starts to track key creations (`services/kv/server/creationTracking.ts`).
+ */
+export const creationTrackingLevel = 4;
+
 /** Fields that this release sends in every hello and reply. */
-export const releaseFields = { recoveryEpoch: 0, featureLevel: membersLevel } as const;
+export const releaseFields = { recoveryEpoch: 0, featureLevel: creationTrackingLevel } as const;
 
 const addressRemedy = 'check the addresses of the servers';
 

@@ -145,7 +145,7 @@ describe('a joining server', () => {
       return dialer.validateReply(reply, plainTextIdentity);
     };
     expect(shakeHands({})).toBeUndefined();
-    expect(joiningInfos).toEqual([{ storeId: 'store d', featureLevel: 3 }]);
+    expect(joiningInfos).toEqual([{ storeId: 'store d', featureLevel: 4 }]);
     expect(shakeHands({ d: 'before' })).toMatch(/was known with store "before"/u);
   });
 });
