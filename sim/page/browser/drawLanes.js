@@ -91,7 +91,8 @@ function logScaleOf({ model, viewport, layout: { logHeight } }) {
   const logs = model.run.lanes.map(({ log }) => log);
   const first = logs.map((log) => log[firstAfter(log, viewport.from) - 1]?.commitIndex ?? 0);
   const last = logs.map((log) => log[firstAfter(log, viewport.to) - 1]?.lastIndex ?? 0);
-  const [lowest, highest] = [Math.min(...first), Math.max(...last, 1)];
+  const lowest = first.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
+  const highest = last.reduce((a, b) => Math.max(a, b), 1);
   const baseIndex = Math.max(0, lowest - Math.max(1, (highest - lowest) / 4));
   return (/** @type {number} */ index) => {
     return index === 0 ? 0 : Math.max((logHeight * (index - baseIndex)) / (highest - baseIndex), 1);
