@@ -64,7 +64,7 @@ describe('option parsers', () => {
     });
   });
 
-  it.each(['', 's1', 's1=', '=h:1', 's1=h:1,', 's1=h:1,s1=h:2', 's 1=h:1'])(
+  it.each(['', 's1', 's1=', '=h:1', ',', 's1=h:1,s1=h:2', 's 1=h:1'])(
     'reject %j as servers',
     (text) => {
       expect(() => serversValue(text)).toThrow(InvalidArgumentError);
@@ -73,6 +73,27 @@ describe('option parsers', () => {
 
   it('explain that each server address needs an id', () => {
     expect(() => serversValue('127.0.0.1:7101')).toThrow('Name each server: s1=127.0.0.1:7101.');
+  });
+
+  it('ignore white space and empty items in lists, and the case of localhost', () => {
+    for (const text of [' s1 = LOCALHOST:1 , s2=h:2, ', 's1=localhost:1\r\ns2=h:2\r\n'])
+      expect(serversValue(text)).toEqual({ s1: 'localhost:1', s2: 'h:2' });
+    expect(addressesValue('a:1, b:2,').map(addressText)).toEqual(['a:1', 'b:2']);
+    expect(addressValue(' a:1, ')).toEqual({ host: 'a', port: 1 });
+  });
+
+  it.each([
+    ['::1:7101', 'an IPv6 address needs brackets'],
+    ['fe80::1', 'an IPv6 address needs brackets'],
+    ['[1::2::3]:1', 'is not an IPv6 address'],
+    ['127.0.0.300:1', 'four numbers from 0 to 255'],
+    ['10.0.1:1', 'four numbers from 0 to 255'],
+    ['10.0.0.010:1', 'would be read as octal'],
+    ['h:70000', 'a port is a number from 1 to 65535'],
+    ['redis://h:1', 'it is a URL'],
+  ])('reject the address %s with the cause', (text, cause) => {
+    expect(() => serversValue(`s1=h:1,s2=${text}`)).toThrow(cause);
+    expect(() => addressesValue(text)).toThrow(cause);
   });
 
   it('reject an empty folder name', () => {

@@ -4,7 +4,7 @@
  */
 import { InvalidArgumentError } from 'commander';
 import { isEncoding } from '../actors/textEncoding.js';
-import { type Address, parseAddress } from '../actors/transport/address.js';
+import { type Address, parseAddress, validateAddress } from '../actors/transport/address.js';
 import type { ServerId } from '../machines/entry.js';
 import { firstGroup } from '../services/kv/hosting/groupName.js';
 import { workersMax } from '../services/mapReduce/node/nodeWorkerCount.js';
@@ -22,30 +22,37 @@ export const raftPortOffset = 100;
 
 const serverIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/u;
 
+/** Splits a list at commas and white space, ignoring empty items. An empty list yields `['']`. */
+function listItems(text: string): readonly string[] {
+  const items = text.split(/[\s,]+/u).filter((item) => item !== '');
+  return items.length > 0 ? items : [''];
+}
+
 /** Parses `host:port`. */
 export function addressValue(text: string): Address {
-  const address = parseAddress(text);
-  if (address !== undefined && address.port > 0) return address;
-  throw new InvalidArgumentError('Write an address as host:port, for example 127.0.0.1:7001.');
+  const [item = '', ...others] = listItems(text);
+  if (others.length > 0) throw new InvalidArgumentError('Give one address, as host:port.');
+  const problem = validateAddress(item);
+  if (problem === undefined) return parseAddress(item)!;
+  throw new InvalidArgumentError(`The address "${item}" is invalid: ${problem}.`);
 }
 
 /** Parses comma-separated addresses. */
 export function addressesValue(text: string): readonly Address[] {
-  return text.split(',').map(addressValue);
+  return listItems(text).map(addressValue);
 }
 
 /** Parses `s1=host:port,s2=host:port` into addresses by server id. */
 export function serversValue(text: string): Readonly<Record<ServerId, string>> {
   const servers = new Map<ServerId, string>();
-  for (const part of text.split(',')) {
+  for (const part of listItems(text.replaceAll(/\s*=\s*/gu, '='))) {
     const [id = '', address = ''] = part.split(/=(.*)/su);
     if (!part.includes('=')) {
       throw new InvalidArgumentError(`Name each server: s1=${part || '127.0.0.1:7101'}.`);
     }
     serverIdValue(id);
-    addressValue(address);
     if (servers.has(id)) throw new InvalidArgumentError(`Server ${id} is named twice.`);
-    servers.set(id, address);
+    servers.set(id, addressText(addressValue(address)));
   }
   return Object.fromEntries(servers);
 }

@@ -1,11 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { isLoopback, parseAddress } from './address.js';
+import { isLoopback, isSameAddress, parseAddress } from './address.js';
 
 describe('parseAddress', () => {
   it('reads host and port', () => {
     expect(parseAddress('127.0.0.1:7101')).toEqual({ host: '127.0.0.1', port: 7101 });
     expect(parseAddress('db-1.example.org:0')).toEqual({ host: 'db-1.example.org', port: 0 });
     expect(parseAddress('[::1]:65535')).toEqual({ host: '::1', port: 65535 });
+  });
+
+  it('reads any host that an existing log may hold, unchanged', () => {
+    for (const host of ['127.0.0.300', 'DB-1']) expect(parseAddress(`${host}:1`)?.host).toBe(host);
+    expect(isSameAddress('DB-1:1', 'db-1:1')).toBe(true);
   });
 
   it.each(['', 'localhost', ':7101', '::1:7101', 'a:', 'a:65536', 'a:1x', 'a b:1', 'http://a:1'])(
@@ -17,7 +22,7 @@ describe('parseAddress', () => {
 });
 
 describe('isLoopback', () => {
-  it.each(['localhost', '127.0.0.1', '127.8.9.10', '::1'])('accepts %s', (host) => {
+  it.each(['localhost', 'LOCALHOST', '127.0.0.1', '127.8.9.10', '::1'])('accepts %s', (host) => {
     expect(isLoopback({ host, port: 1 })).toBe(true);
   });
 

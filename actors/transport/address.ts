@@ -6,21 +6,59 @@ export interface Address {
   readonly port: number;
 }
 
-/** Parses `host:port`. Returns undefined if the text is invalid. */
+/**
+ * Parses `host:port`. Returns undefined if the text is invalid. The host is not validated, because
+ * a log may hold any; {@link validateAddress} checks new addresses.
+ */
 export function parseAddress(text: string): Address | undefined {
-  const match = /^(?:\[([^\]]+)\]|([^:[\]\s]+)):(\d{1,5})$/.exec(text);
-  const host = match?.[1] ?? match?.[2];
+  const match = /^\s*(?:\[([^\]]+)\]|([^:[\]\s]+)):(\d{1,5})\s*$/.exec(text);
+  const host = (match?.[1] ?? match?.[2])?.replace(/^localhost$/iu, 'localhost');
   const port = Number(match?.[3]);
   return host === undefined || port > 65_535 ? undefined : { host, port };
+}
+
+const formatAdvice = 'write it as host:port, for example 127.0.0.1:7101';
+
+/** Returns why no server can be reached at this address, or undefined if it is well-formed. */
+export function validateAddress(text: string): string | undefined {
+  const address = parseAddress(text);
+  if (address !== undefined && address.port > 0) return validateHost(address.host);
+  if (text.includes('://')) return `it is a URL; ${formatAdvice}`;
+  if (/^[^[]*:.*:/u.test(text) && /^[\d.:a-f]+(?:%.*)?$/iu.test(text.trim()))
+    return 'an IPv6 address needs brackets and a port, for example [::1]:7101';
+  return /^\S+:\d+$/u.test(text.trim()) && /:(?:0+|\d{5,})\s*$/u.test(text)
+    ? 'a port is a number from 1 to 65535'
+    : formatAdvice;
+}
+
+function validateHost(host: string): string | undefined {
+  if (host.includes(':')) {
+    const isIpv6 = URL.canParse(`http://[${host.replace(/%.*/u, '')}]`);
+    return isIpv6 ? undefined : `${host} is not an IPv6 address`;
+  }
+  if (!/^\d*(?:\.\d*)+$/u.test(host))
+    return /[,;=/@"']/u.test(host) ? `${host} is not a host name` : undefined;
+  const numbers = host.split('.');
+  if (numbers.length !== 4 || numbers.some((number) => number === '' || Number(number) > 255))
+    return `${host} is not an IPv4 address, which has four numbers from 0 to 255`;
+  const octal = numbers.find((number) => number.startsWith('0') && Number(number) > 7);
+  return octal === undefined ? undefined : `${octal} would be read as octal; omit leading zeros`;
 }
 
 /** Returns the error message for an invalid address. `label` is a phrase like `of server s1`. */
 export function invalidAddressMessage(label: string, text: string | undefined): string {
   const problem = text === undefined ? 'is missing' : `is "${text}"`;
-  return `the address ${label} ${problem}; write it as host:port, for example 127.0.0.1:7101`;
+  return `the address ${label} ${problem}; ${validateAddress(text ?? '') ?? formatAdvice}`;
+}
+
+/** Whether two texts are spellings of one address. Host names ignore case. Does no DNS lookup. */
+export function isSameAddress(a: string, b: string): boolean {
+  const [first, second] = [parseAddress(a), parseAddress(b)];
+  if (first === undefined || second === undefined) return a === b;
+  return first.port === second.port && first.host.toLowerCase() === second.host.toLowerCase();
 }
 
 /** Whether the address is literally a loopback address. Does no DNS lookup. */
 export function isLoopback({ host }: Address): boolean {
-  return host === 'localhost' || host === '::1' || /^127(?:\.\d{1,3}){3}$/u.test(host);
+  return /^(?:localhost|::1|127(?:\.\d{1,3}){3})$/iu.test(host);
 }

@@ -46,8 +46,8 @@ export function assertNoPortCollisions(
   const ownerByAddress = new Map<string, string>();
   for (let groupNumber = 1; groupNumber <= groups; groupNumber++) {
     for (const [id, address] of Object.entries(groupAddresses(servers, groupNumber))) {
-      const owner = ownerByAddress.get(address);
-      ownerByAddress.set(address, id);
+      const owner = ownerByAddress.get(address.toLowerCase());
+      ownerByAddress.set(address.toLowerCase(), id);
       if (owner === undefined || owner === id) continue;
       const reason = `each additional group uses a port ${groupPortOffset} above the previous one`;
       throw new CliError(`${address} would be the address of ${owner} and ${id}: ${reason}`);

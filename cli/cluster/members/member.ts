@@ -3,6 +3,7 @@
  * cluster carries out a change on its own, so the command can be interrupted and repeated.
  */
 import type { MembersChange } from '../../../actors/membersFormat.js';
+import { isSameAddress } from '../../../actors/transport/address.js';
 import { CliError } from '../../cliError.js';
 import { repeatUntilAborted } from '../../polling.js';
 import { createProgressPrinter } from '../../terminal/progressPrinter.js';
@@ -103,7 +104,7 @@ function reflectsChange(
   const voters = targetVoters(view);
   const isVoterAt = ([id, address]: readonly [string, string]): boolean =>
     voters.includes(id) &&
-    view.members.some((member) => member.id === id && member.address === address);
+    view.members.some((member) => member.id === id && isSameAddress(member.address, address));
   const isRemoved = (id: string): boolean =>
     !voters.includes(id) &&
     (view.retired.includes(id) || view.members.some((member) => member.id === id));

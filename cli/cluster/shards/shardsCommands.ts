@@ -57,7 +57,7 @@ export function newGroupValue(text: string): Groups {
   if (addresses === '') {
     throw new InvalidArgumentError('Name the group and its servers: main/2=host:port,host:port.');
   }
-  return { [groupValue(name)]: addressesValue(addresses).map(addressText) };
+  return { [groupValue(name.trim())]: addressesValue(addresses).map(addressText) };
 }
 
 const slotMax = 16_383;
