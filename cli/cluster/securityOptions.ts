@@ -2,8 +2,8 @@
  * Command-line options that secure the Raft port: TLS, a client token, or explicit trust in the
  * network. `docs/security.md` describes what each protects against.
  */
-import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
+import { readSecretFile } from '../../actors/transport/tcp/nodeSecretFile.js';
 import type { TlsOptions } from '../../actors/transport/tcp/nodeTls.js';
 import { CliError } from '../cliError.js';
 
@@ -84,15 +84,12 @@ export function tlsPathsOf(options: ProtectionOptions): TlsOptions | undefined {
   return ca === undefined ? undefined : { ca, cert, key, clientCa };
 }
 
-/**
- * Reads a token file, without its trailing newline. Throws a {@link CliError} if it is unreadable
- * or empty.
- */
+/** Reads a token file. Throws a {@link CliError} if it is unreadable or empty. */
 export function readTokenFile(file: string | undefined): string | undefined {
   if (file === undefined) return undefined;
   let token: string;
   try {
-    token = readFileSync(file, 'utf8').replace(/\r?\n$/u, '');
+    token = readSecretFile(file);
   } catch (error) {
     const { message } = error as Error;
     throw new CliError(`the client token cannot be read: ${message}`, { cause: error });

@@ -72,9 +72,7 @@ describe('raftchart serve with TLS', () => {
   it('rejects an unusable configuration in one line', async () => {
     const [s1, s2] = cluster.servers;
     const wrongCertificate = cluster.serve(s1!, ...tlsArgsFor('s1', 's2'));
-    expect(await expectError(wrongCertificate)).toContain(
-      'the certificate of this server is not for',
-    );
+    expect(await expectError(wrongCertificate)).toContain('.pem is not for raftchart://');
     const missing = cluster.serve(s2!, '--tls-ca=none.pem', '--tls-cert=a', '--tls-key=b');
     expect(await expectError(missing)).toContain('none.pem');
     const noToken = cluster.serve(s2!, ...tlsArgsFor('s2'), '--client-token-file=nowhere');

@@ -4,22 +4,20 @@
  * A server's certificate names it by the URI `raftchart://<cluster>/<server id>`. Host names are
  * not checked, because a server is identified by its id and not by its address.
  */
-import { constants, X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
-import { type ConnectionOptions, createSecureContext, type TLSSocket } from 'node:tls';
+import { constants } from 'node:crypto';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { ServerId } from '../../../machines/entry.js';
 import { certificateName, isCertified, type PeerIdentity } from '../peerIdentity.js';
+import {
+  describePart,
+  findDefects,
+  isSignedBy,
+  parseTls,
+  type TlsMaterial,
+  type TlsOptions,
+} from './nodeTlsFiles.js';
 
-/** Certificates and a key, as PEM text. */
-export interface TlsOptions {
-  /** The CA that signs the certificates of servers. */
-  readonly ca: string;
-  /** This side's certificate, followed by any intermediates. Optional for a client. */
-  readonly cert?: string | undefined;
-  readonly key?: string | undefined;
-  /** The CA for client certificates, which are not valid for servers. Default: `ca`. */
-  readonly clientCa?: string | undefined;
-}
+export { type TlsOptions, tlsFiles } from './nodeTlsFiles.js';
 
 /** TLS options, or a function that returns them and is polled so that certificates can rotate. */
 export type TlsSource = TlsOptions | (() => TlsOptions);
@@ -27,38 +25,28 @@ export type TlsSource = TlsOptions | (() => TlsOptions);
 /** Minimum interval between two calls of a source function, in ms. */
 const reloadIntervalMs = 10_000;
 
-/** Returns a source that reads PEM files, so that replaced files take effect without a restart. */
-export function tlsFiles(paths: TlsOptions): () => TlsOptions {
-  const read = (path: string | undefined) =>
-    path === undefined ? undefined : readFileSync(path, 'utf8');
-  return () => ({
-    ca: readFileSync(paths.ca, 'utf8'),
-    cert: read(paths.cert),
-    key: read(paths.key),
-    clientCa: read(paths.clientCa),
-  });
-}
-
 /** The certificates that one transport or client presents and trusts. */
 export class TlsCredentials {
   readonly #source: TlsSource;
-  readonly #onReloadError: (message: string) => void;
-  #options: TlsOptions;
+  readonly #onError: (message: string) => void;
+  #material: TlsMaterial;
+  /** The server that presents the certificate; undefined for a client. */
+  #owner: readonly [clusterId: string, serverId: ServerId] | undefined;
   #lastLoadMs: number;
-  #generation = 0;
-  #serverCas: readonly X509Certificate[] = [];
-  #clientCas: readonly X509Certificate[] | undefined;
+  #generation = 1;
 
   /**
-   * Throws if the initial options are invalid. If reloaded options are invalid, the error goes to
-   * `onReloadError` and the previous certificates stay in use.
+   * Throws if TLS cannot load the initial options. Their other defects go to `onError`, since some
+   * setups work in spite of them. If reloaded options cannot be loaded or have a new defect, the
+   * error goes to `onError` and the previous certificates stay in use.
    */
-  constructor(source: TlsSource, onReloadError: (message: string) => void) {
+  constructor(source: TlsSource, onError: (message: string) => void) {
     this.#source = source;
-    this.#onReloadError = onReloadError;
+    this.#onError = onError;
     this.#lastLoadMs = performance.now();
-    this.#options = loadOptions(source);
-    this.#install(this.#options);
+    this.#material = parseOptions(loadOptions(source));
+    // Deferred, so that the creator can subscribe to notices first.
+    for (const defect of defectsOf(this.#material).values()) queueMicrotask(() => onError(defect));
   }
 
   /** Incremented each time that new certificates are loaded. */
@@ -73,9 +61,10 @@ export class TlsCredentials {
     this.#lastLoadMs = nowMs;
     try {
       const options = loadOptions(this.#source);
-      if (JSON.stringify(options) !== JSON.stringify(this.#options)) this.#install(options);
+      if (JSON.stringify(options) !== JSON.stringify(this.#material.options))
+        this.#replace(options);
     } catch (error) {
-      this.#onReloadError(`${(error as Error).message}; the previous certificates stay in use`);
+      this.#onError(`${(error as Error).message}; the previous certificates stay in use`);
     }
   }
 
@@ -83,7 +72,7 @@ export class TlsCredentials {
    * Options for the listener. Peers without a valid certificate may still attempt the handshake.
    */
   listenOptions() {
-    const { ca, clientCa } = this.#options;
+    const { ca, clientCa } = this.#material.options;
     return {
       ...this.#commonOptions(),
       ca: clientCa === undefined ? [ca] : [ca, clientCa],
@@ -99,7 +88,7 @@ export class TlsCredentials {
     this.reloadIfDue();
     return {
       ...this.#commonOptions(),
-      ca: this.#options.ca,
+      ca: this.#material.options.ca,
       rejectUnauthorized: true,
       // The host name is irrelevant; the handshake checks the server id in the certificate.
       checkServerIdentity: () => undefined,
@@ -115,8 +104,9 @@ export class TlsCredentials {
       return invalidIdentity(
         `its certificate is not accepted (${String(socket.authorizationError)})`,
       );
-    const isClient = this.#clientCas === undefined || isSignedBy(certificate, this.#clientCas);
-    if (this.#clientCas !== undefined && !isSignedBy(certificate, this.#serverCas))
+    const { serverCas, clientCas } = this.#material;
+    const isClient = clientCas === undefined || isSignedBy(certificate, clientCas);
+    if (clientCas !== undefined && !isSignedBy(certificate, serverCas))
       return {
         ...invalidIdentity('its certificate is not signed by the CA of the servers'),
         isClient,
@@ -128,37 +118,61 @@ export class TlsCredentials {
     };
   }
 
-  /** Returns an error message if this side's certificate is unusable for the given server. */
+  /**
+   * Returns an error message if this side's certificate is unusable for the given server. Reloaded
+   * certificates must pass the same check.
+   */
   validateOwnCertificate(clusterId: string, serverId: ServerId): string | undefined {
-    const { cert, key } = this.#options;
-    const name = certificateName(clusterId, serverId);
-    if (cert === undefined || key === undefined)
-      return `a server needs a certificate for ${name} and its key; give tls both cert and key`;
-    const { subjectAltName = 'none', validTo } = new X509Certificate(cert);
-    if (!isCertified(serverNamesIn(subjectAltName), clusterId, serverId))
-      return `the certificate of this server is not for ${name}: its names are ${subjectAltName}`;
-    if (Date.parse(validTo) < Date.now())
-      return `the certificate of this server expired on ${validTo}; give it a newer one`;
-    return undefined;
+    this.#owner = [clusterId, serverId];
+    return validateOwner(this.#material, clusterId, serverId);
   }
 
   #commonOptions() {
-    const { cert, key } = this.#options;
+    const { cert, key } = this.#material.options;
     return { cert, key, minVersion: 'TLSv1.3' } as const;
   }
 
-  #install(options: TlsOptions): void {
-    const { ca, cert, key, clientCa } = options;
-    try {
-      createSecureContext({ ca, cert, key });
-      this.#serverCas = certificatesIn(ca);
-      this.#clientCas = clientCa === undefined ? undefined : certificatesIn(clientCa);
-    } catch (error) {
-      throw wrapError('tls cannot be used', error);
-    }
-    this.#options = options;
+  #replace(options: TlsOptions): void {
+    const material = parseOptions(options);
+    const knownDefects = defectsOf(this.#material);
+    const error =
+      (this.#owner && validateOwner(material, ...this.#owner)) ??
+      [...defectsOf(material)].find(([kind]) => !knownDefects.has(kind))?.[1];
+    if (error !== undefined) throw new Error(`tls cannot be used: ${error}`);
+    this.#material = material;
     this.#generation++;
   }
+}
+
+function parseOptions(options: TlsOptions): TlsMaterial {
+  try {
+    return parseTls(options);
+  } catch (error) {
+    throw wrapError('tls cannot be used', error);
+  }
+}
+
+function defectsOf(material: TlsMaterial): ReadonlyMap<string, string> {
+  return findDefects(material, serverNamesIn(material.chain[0]?.subjectAltName).size > 0);
+}
+
+function validateOwner(
+  { options, chain: [own] }: TlsMaterial,
+  clusterId: string,
+  serverId: ServerId,
+): string | undefined {
+  const name = certificateName(clusterId, serverId);
+  if (options.cert === undefined || options.key === undefined)
+    return `a server needs a certificate for ${name} and its key; give tls both cert and key`;
+  const subject = describePart(options, 'cert');
+  if (own === undefined) return `${subject} is empty`;
+  if (options.key === '') return `${describePart(options, 'key')} is empty`;
+  const { subjectAltName = 'none', validTo } = own;
+  if (!isCertified(serverNamesIn(subjectAltName), clusterId, serverId))
+    return `${subject} is not for ${name}: its names are ${subjectAltName}`;
+  if (Date.parse(validTo) < Date.now())
+    return `${subject} expired on ${validTo}; give this server a newer one`;
+  return undefined;
 }
 
 function wrapError(context: string, cause: unknown): Error {
@@ -175,17 +189,6 @@ function loadOptions(source: TlsSource): TlsOptions {
   } catch (error) {
     throw wrapError('tls cannot be loaded', error);
   }
-}
-
-/** Checks the direct issuer only, so intermediates must be included in `cas`. */
-function isSignedBy(certificate: X509Certificate, cas: readonly X509Certificate[]): boolean {
-  return cas.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
-}
-
-function certificatesIn(pem: string): X509Certificate[] {
-  const parts = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu);
-  if (parts === null) throw new Error('a CA is not a certificate in PEM form');
-  return parts.map((part) => new X509Certificate(part));
 }
 
 /**

@@ -1,0 +1,25 @@
+/** Reads tokens and PEM files, so that their value does not depend on how an editor saved them. */
+import { readFileSync } from 'node:fs';
+import { bomEncoding } from '../../textEncoding.js';
+
+/** Returns the normalized text of a file. Throws an error that names the file. */
+export function readSecretFile(path: string): string {
+  try {
+    const bytes = readFileSync(path);
+    // Invalid bytes are tolerated, since a token may be random bytes.
+    return normalizeSecret(new TextDecoder(bomEncoding(bytes)).decode(bytes));
+  } catch (cause) {
+    const { message } = cause as Error;
+    throw new Error(message.includes(path) ? message : `${message} '${path}'`, { cause });
+  }
+}
+
+/**
+ * Removes byte order marks, blank lines and the white space around lines, and joins the lines with
+ * LF. It also restores ASCII text from UTF-16 or UTF-32 that was decoded as UTF-8.
+ */
+export function normalizeSecret(text: string): string {
+  const narrow = text.includes('\0') ? text.replaceAll('\0', '').replace(/^\uFFFD{2}/u, '') : text;
+  const lines = narrow.split(/[\r\n]/u).map((line) => line.trim());
+  return lines.filter((line) => line !== '').join('\n');
+}

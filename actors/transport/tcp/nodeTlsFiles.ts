@@ -1,0 +1,185 @@
+/** Reads certificates and keys from files, and explains why a set of them is unusable. */
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
+import { readSecretFile } from './nodeSecretFile.js';
+
+/** Certificates and a key, as PEM text. */
+export interface TlsOptions {
+  /** The CA that signs the certificates of servers. */
+  readonly ca: string;
+  /** This side's certificate, followed by any intermediates. Optional for a client. */
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+  /** The CA for client certificates, which are not valid for servers. Default: `ca`. */
+  readonly clientCa?: string | undefined;
+}
+
+type Part = keyof TlsOptions;
+
+/** The paths from which options were read, for messages. */
+const pathsByOptions = new WeakMap<TlsOptions, TlsOptions>();
+
+/** Returns a source that reads PEM files, so that replaced files take effect without a restart. */
+export function tlsFiles(paths: TlsOptions): () => TlsOptions {
+  const read = (path: string | undefined) => (path === undefined ? undefined : readPem(path));
+  return () => {
+    const { ca, cert, key, clientCa } = paths;
+    const options = { ca: readPem(ca), cert: read(cert), key: read(key), clientCa: read(clientCa) };
+    pathsByOptions.set(options, paths);
+    return options;
+  };
+}
+
+function readPem(path: string): string {
+  // Concatenating files without a final line end puts two markers on one line.
+  const text = readSecretFile(path).replaceAll(/-----\uFEFF?-----BEGIN/gu, '-----\n-----BEGIN');
+  return text === '' ? '' : `${text}\n`;
+}
+
+const partNames = {
+  ca: 'the CA',
+  cert: 'the certificate',
+  key: 'the key',
+  clientCa: 'the client CA',
+} as const;
+
+/** Returns the subject of a message, such as `the key in s1.key`. */
+export function describePart(options: TlsOptions, part: Part): string {
+  const path = pathsByOptions.get(options)?.[part];
+  return path === undefined ? partNames[part] : `${partNames[part]} in ${path}`;
+}
+
+/** Parsed options that TLS can load. */
+export interface TlsMaterial {
+  readonly options: TlsOptions;
+  readonly serverCas: readonly X509Certificate[];
+  readonly clientCas: readonly X509Certificate[] | undefined;
+  /** This side's certificate and its intermediates; empty without a certificate. */
+  readonly chain: readonly X509Certificate[];
+}
+
+/** Parses the options. Throws an error that names the unusable part and the cause. */
+export function parseTls(options: TlsOptions): TlsMaterial {
+  const { ca, cert, key, clientCa } = options;
+  const serverCas = parseCertificates(options, 'ca');
+  const clientCas = clientCa === undefined ? undefined : parseCertificates(options, 'clientCa');
+  const chain = cert ? parseCertificates(options, 'cert') : [];
+  const privateKey = key ? parseKey(options) : undefined;
+  const certName = describePart(options, 'cert');
+  if (privateKey !== undefined && chain[0]?.checkPrivateKey(privateKey) === false)
+    throw new Error(`${describePart(options, 'key')} does not match ${certName}`);
+  try {
+    createSecureContext({ ca, cert, key });
+  } catch (cause) {
+    throw new Error(`${certName} is refused by OpenSSL: ${(cause as Error).message}`, { cause });
+  }
+  return { options, serverCas, clientCas, chain };
+}
+
+const certificatePattern =
+  /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]+-----END \1-----/gu;
+
+function parseCertificates(options: TlsOptions, part: Part): X509Certificate[] {
+  const blocks = String(options[part]).match(certificatePattern);
+  if (blocks === null) throw formatError(options, part);
+  try {
+    return blocks.map((block) => new X509Certificate(block));
+  } catch (cause) {
+    throw new Error(`${describePart(options, part)} is damaged; copy it again`, { cause });
+  }
+}
+
+function parseKey(options: TlsOptions): KeyObject {
+  try {
+    return createPrivateKey(options.key!);
+  } catch {
+    throw formatError(options, 'key');
+  }
+}
+
+function formatError(options: TlsOptions, part: Part): Error {
+  const cause = describeFormat(String(options[part]), part === 'key');
+  return new Error(`${describePart(options, part)} ${cause}`);
+}
+
+/** Explains why a text yields no key or no certificate. */
+function describeFormat(text: string, isKey: boolean): string {
+  if (text.trim() === '') return 'is empty';
+  // DER opens with a sequence, whose tag is the digit 0, and then a length and another tag.
+  if (/^0.{0,3}[\p{Cc}\uFFFD]/su.test(text)) {
+    const command = `openssl ${isKey ? 'pkey' : 'x509'} -inform DER`;
+    return `is binary (DER or PKCS #12), not PEM; convert it with "${command}" or "openssl pkcs12"`;
+  }
+  if (isTruncated(text)) return 'is truncated: its END line is missing';
+  if (isKey && /ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/u.test(text))
+    return 'is encrypted; remove its passphrase with "openssl pkey"';
+  const expected = isKey ? 'PRIVATE KEY' : 'CERTIFICATE';
+  if (text.includes(`${expected}-----`)) return 'is damaged; copy it again';
+  const label = /-----BEGIN ([\w ]+)-----/u.exec(text)?.[1];
+  return label === undefined ? 'is not in PEM form' : `has the type ${label}, not ${expected}`;
+}
+
+function isTruncated(text: string): boolean {
+  return text.split('-----BEGIN').length > text.split(/-----END [\w ]+-----/u).length;
+}
+
+/**
+ * Returns the defects that TLS does not notice until it connects, as messages by kind. Some setups
+ * work in spite of one: a client may have a token, and peers may trust other CAs than this side.
+ */
+export function findDefects(material: TlsMaterial, isServer: boolean): ReadonlyMap<string, string> {
+  const { options, chain, serverCas, clientCas } = material;
+  const defects = new Map<string, string>();
+  const add = (kind: string, part: Part, cause: string | undefined | false): void => {
+    if (cause) defects.set(`${part} ${kind}`, `${describePart(options, part)} ${cause}`);
+  };
+  for (const part of ['ca', 'clientCa', 'cert', 'key'] as const) {
+    const text = String(options[part]);
+    add('format', part, (text === '' || isTruncated(text)) && describeFormat(text, false));
+  }
+  const addValidity = (part: Part, certificates: readonly X509Certificate[] = []): void => {
+    const causes = certificates.map(validatePeriod);
+    add('period', part, !causes.includes(undefined) && causes[0]);
+  };
+  addValidity('ca', serverCas);
+  addValidity('clientCa', clientCas);
+  addValidity('cert', chain.slice(0, 1));
+  const [own] = chain;
+  if (own === undefined || !isServer) return defects;
+  // With a client CA, peers check the direct issuer; see `TlsCredentials.identify`.
+  const issuers = clientCas === undefined ? [...serverCas, ...chain.slice(1)] : serverCas;
+  const cause = `is not signed by ${describePart(options, 'ca')}`;
+  const hint = 'or a certificate in between is missing or expired';
+  add('issuer', 'cert', !isTrusted(own, issuers, serverCas) && `${cause}, ${hint}`);
+  const lacksUsage = tlsUsages.some((usage) => own.keyUsage?.includes(usage) === false);
+  add('usage', 'cert', lacksUsage && 'needs the extended key usages serverAuth and clientAuth');
+  return defects;
+}
+
+/** The object ids of serverAuth and clientAuth. A server both listens and dials. */
+const tlsUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
+
+function validatePeriod({ validFrom, validTo }: X509Certificate): string | undefined {
+  if (Date.parse(validTo) < Date.now()) return `expired on ${validTo}`;
+  return Date.parse(validFrom) > Date.now() ? `is not valid before ${validFrom}` : undefined;
+}
+
+/** Whether a path of valid `issuers` leads from the certificate to a self-signed one in `cas`. */
+function isTrusted(
+  certificate: X509Certificate,
+  issuers: readonly X509Certificate[],
+  cas: readonly X509Certificate[],
+): boolean {
+  const isRoot = certificate.subject === certificate.issuer;
+  if (isRoot && cas.some(({ raw }) => raw.equals(certificate.raw))) return true;
+  return issuers.some((issuer) => {
+    if (!isSignedBy(certificate, [issuer]) || validatePeriod(issuer) !== undefined) return false;
+    const remaining = issuers.filter((other) => other !== issuer);
+    return isTrusted(issuer, remaining, cas);
+  });
+}
+
+/** Checks the direct issuer only, so intermediates must be included in `cas`. */
+export function isSignedBy(certificate: X509Certificate, cas: readonly X509Certificate[]): boolean {
+  return cas.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
+}
