@@ -9,7 +9,7 @@ import type { Cancel, Clock } from '../time/clock.js';
 import type { Newcomer, Transport } from '../transport/transport.js';
 
 /** Timeout for the handshakes, in ms. Shorter than the default request timeout. */
-const handshakeTimeoutMs = 3_000;
+export const handshakeTimeoutMs = 3_000;
 
 export interface LearnerHandshakeOptions {
   readonly transport: Transport;

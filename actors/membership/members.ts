@@ -2,8 +2,8 @@
  * Cluster membership: joint consensus (§6) with a learner phase (thesis §4.2.1).
  *
  * One change can add, remove and re-address several servers. The leader validates it and performs a
- * handshake with each joining server. It then appends up to three configurations, each after the
- * previous one has committed:
+ * handshake with each joining or moved server. It then appends up to three configurations, each
+ * after the previous one has committed:
  *
  * 1. Learning: the joining servers replicate the log without voting, until they have caught up.
  * 2. Joint: elections and commits need a majority of both the old and the new voters.
@@ -14,6 +14,7 @@
  *   when a change starts and advances.
  * - This file adds what the statechart cannot know: addresses, store ids and feature levels.
  * - `learnerHandshake.ts` checks joining servers; `peers.ts` computes the transport's peer set.
+ * - `resultingQuorum.ts` checks moved servers, and that a quorum remains at the new addresses.
  * - `changeMembers.ts` is the caller's side, and `../membersFormat.ts` the request format.
  * - `survey.ts` and `recovery.ts` work offline, to recover from the loss of a majority.
  *
@@ -36,9 +37,15 @@ import { membersOf } from '../observing/status.js';
 import { IndexWaiters } from '../pending/indexWaiters.js';
 import type { ReadCallback } from '../pending/readQueue.js';
 import type { Cancel, Clock } from '../time/clock.js';
+import { isSameAddress } from '../transport/address.js';
 import type { Transport, TransportOptions } from '../transport/transport.js';
 import { handshakeWithLearners } from './learnerHandshake.js';
 import { fieldById, peersOf } from './peers.js';
+import {
+  handshakeWithMoved,
+  type MoveResults,
+  validateResultingQuorum,
+} from './resultingQuorum.js';
 
 /**
  * Called once, with the index of the change's first entry or with why the change did not start.
@@ -57,6 +64,8 @@ export interface MembershipManagerOptions {
   readonly id: ServerId;
   /** Name of the cluster. */
   readonly cluster: string;
+  /** The address of this process's Redis front end, if any. */
+  readonly front?: string | undefined;
   /** The addresses given at startup. They take precedence over the log until the first change. */
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly transport: Transport;
@@ -174,18 +183,27 @@ export class MembershipManager {
     const rejection = this.#validate(context, this.#changeEvent(context, change, []), change);
     if (rejection !== undefined) return done(rejection);
     handshakeWithLearners(this.#options, change.add ?? {}, (handshakeError, learners) => {
-      if (handshakeError === undefined) this.#propose(change, learners, done);
-      else done(handshakeError);
+      if (handshakeError !== undefined) return done(handshakeError);
+      handshakeWithMoved(this.#options, change.move ?? {}, context.settings.heartbeatMs, (moves) =>
+        this.#propose(change, learners, moves, done),
+      );
     });
   }
 
-  #propose(change: MembersChange, learners: readonly Member[], done: ChangeStartCallback): void {
+  #propose(
+    change: MembersChange,
+    learners: readonly Member[],
+    moves: MoveResults,
+    done: ChangeStartCallback,
+  ): void {
     const { id, context, post } = this.#options;
     const before = this.#requireLeader(done);
     if (before === undefined) return;
     const event = this.#changeEvent(before, change, learners);
     const rejection = this.#validate(before, event, change);
     if (rejection !== undefined) return done(rejection);
+    const noQuorum = validateResultingQuorum(before, event, moves);
+    if (noQuorum !== undefined) return done(noQuorum.reason, undefined, noQuorum.isRetryable);
     post(event);
     const { index } = context()!.configuration;
     if (index > before.configuration.index) return done(undefined, index);
@@ -239,7 +257,7 @@ export class MembershipManager {
 
   /** Returns the current members and their addresses. */
   report({ configuration: config, commitIndex, leaderId }: ServerContext): MembersReport {
-    const { cluster } = this.#options;
+    const { id: ownId, cluster, front } = this.#options;
     const addresses = new Map(this.#knownMembers(config).map(({ id, address }) => [id, address]));
     const { index, wanted, retired } = config;
     return {
@@ -254,6 +272,7 @@ export class MembershipManager {
       })),
       wanted,
       retired,
+      ...(front === undefined ? {} : { fronts: { [ownId]: front } }),
     };
   }
 
@@ -328,9 +347,12 @@ function validateChange(
   };
   for (const [id, address] of Object.entries(newAddresses)) {
     const owner = Object.keys(addresses).find(
-      (other) => other !== id && addresses[other] === address,
+      (other) => other !== id && isSameAddress(addresses[other]!, address),
     );
-    if (owner !== undefined) return `${address} is the address of ${owner}; give ${id} another one`;
+    if (owner === undefined) continue;
+    const alternative =
+      Object.hasOwn(add, id) && ids.includes(owner) ? `, or replace ${owner}` : '';
+    return `${address} is the address of ${owner}; give ${id} another one${alternative}`;
   }
   return undefined;
 }

@@ -82,6 +82,30 @@ describe('a membership change', () => {
     expect(leader().status().membersIndex).toBe(membersIndex);
   });
 
+  it('does not count a lost leader right after the election', async () => {
+    const { servers, wait, leader } = await changingCluster(threeIds, []);
+    const lost = leader();
+    await wait(lost.stop());
+    const [remaining = '', removed = ''] = threeIds.filter((id) => id !== lost.id);
+    const server = servers.get(remaining)!;
+    await expect(wait(server.changeMembers({ remove: [removed] }))).rejects.toMatchObject(
+      refusedWith('too few of'),
+    );
+    expect(await wait(server.execute(1))).toBe(2);
+  });
+
+  it('does not count a server that the previous move has cut off', async () => {
+    const { network, wait, leader } = await changingCluster(threeIds, []);
+    const server = leader();
+    const [moved = '', other = ''] = threeIds.filter((id) => id !== server.id);
+    network.cut(server.id, moved);
+    await wait(server.changeMembers({ move: { [moved]: 'typo' } }));
+    await expect(wait(server.changeMembers({ remove: [other] }))).rejects.toMatchObject(
+      refusedWith('too few of'),
+    );
+    expect(await wait(server.execute(1))).toBe(2);
+  });
+
   it('cannot reuse a removed id', async () => {
     const { servers, wait, leader } = await changingCluster(threeIds, ['d']);
     const [, removedId] = threeIds.filter((id) => id !== leader().id);

@@ -106,20 +106,22 @@ function hasCaughtUp({ log, commitIndex, leadership, settings }: ServerContext, 
   return (missing.at(-1)?.index ?? matchIndex) >= commitIndex;
 }
 
-/**
- * Whether a majority of `wanted` has responded recently. A server without progress yet counts as
- * reachable: the proposer of the change must check it.
- */
 function isMajorityReachable(
   context: ServerContext,
   wanted: readonly ServerId[],
   atMs: number,
 ): boolean {
+  return isQuorum([wanted], (id) => hasRecentContact(context, id, atMs));
+}
+
+/**
+ * Whether a server has responded recently. A server without progress yet counts as reachable: the
+ * proposer of the change must check it.
+ */
+export function hasRecentContact(context: ServerContext, other: ServerId, atMs: number): boolean {
   const { id, leadership, settings } = context;
   const sinceMs = atMs - settings.electionTimeoutMaxMs;
-  const isReachable = (other: ServerId) =>
-    other === id || (leadership!.progress[other]?.contactMs ?? atMs) > sinceMs;
-  return isQuorum([wanted], isReachable);
+  return other === id || (leadership!.progress[other]?.contactMs ?? atMs) > sinceMs;
 }
 
 function appendConfiguration(

@@ -1,0 +1,100 @@
+/**
+ * Checks that the cluster still has a quorum once a change is in the log. A configuration takes
+ * effect when it is appended, so one without a quorum can be neither committed nor undone.
+ */
+import { votersOf } from '../../machines/change.js';
+import type { EventOf, ServerContext } from '../../machines/context.js';
+import type { ServerId } from '../../machines/entry.js';
+import { isQuorum } from '../../machines/quorum.js';
+import { hasRecentContact } from '../../machines/rules/membership.js';
+import { handshakeTimeoutMs, type LearnerHandshakeOptions } from './learnerHandshake.js';
+
+export interface MoveResults {
+  /** The outcome of the handshake at each new address: undefined if that very server answered. */
+  readonly errors: ReadonlyMap<ServerId, Error | undefined>;
+  /** Other servers count only if they have responded since this time, in ms. */
+  readonly sinceMs: number;
+}
+
+/**
+ * Performs a handshake with each moved server at its new address, unless the transport has none,
+ * and calls `done` once. If one fails, the majority rests on the other servers, which get two
+ * heartbeats to show that they still run.
+ */
+export function handshakeWithMoved(
+  { transport, clock }: Omit<LearnerHandshakeOptions, 'servers'>,
+  addresses: Readonly<Record<ServerId, string>>,
+  heartbeatMs: number,
+  done: (results: MoveResults) => void,
+): void {
+  const errors = new Map<ServerId, Error | undefined>();
+  const moves = Object.entries(addresses);
+  const succeed = (): void => done({ errors, sinceMs: Number.NEGATIVE_INFINITY });
+  if (moves.length === 0 || transport.meet === undefined) return succeed();
+  const sinceMs = clock.monotonicMs();
+  const record = (id: ServerId, error: Error | undefined): void => {
+    if (errors.has(id)) return;
+    errors.set(id, error);
+    if (errors.size < moves.length) return;
+    cancelTimeout();
+    if ([...errors.values()].every((failure) => failure === undefined)) succeed();
+    else clock.schedule(2 * heartbeatMs, () => done({ errors, sinceMs }));
+  };
+  const cancelTimeout = clock.schedule(handshakeTimeoutMs, () => {
+    for (const [id] of moves)
+      record(id, new Error(`it has not answered for ${handshakeTimeoutMs} ms`));
+  });
+  for (const [id, address] of moves) transport.meet(id, address, (error) => record(id, error));
+}
+
+export interface QuorumRejection {
+  readonly reason: string;
+  /** Whether the missing servers may merely be slow. */
+  readonly isRetryable: boolean;
+}
+
+/** Returns why the old or the new voters would lack a majority, or undefined if neither would. */
+export function validateResultingQuorum(
+  context: ServerContext,
+  { wanted, known, atMs }: EventOf<'ChangeMembers'>,
+  { errors: moves, sinceMs }: MoveResults,
+): QuorumRejection | undefined {
+  const halves = [wanted, votersOf(context.configuration)];
+  const isSoleVoter = halves.flat().every((id) => id === context.id);
+  const isReachable = (id: ServerId): boolean =>
+    moves.has(id) ? moves.get(id) === undefined : hasRecentContact(context, id, atMs);
+  const failures = [...moves].flatMap(([id, error]) => {
+    const { address } = known.find((member) => member.id === id)!;
+    return error === undefined ? [] : { error, text: `${id} at ${address}: ${error.message}` };
+  });
+  const invalid = failures.find(({ error }) => error instanceof RangeError);
+  if (invalid !== undefined) return { reason: invalid.error.message, isRetryable: false };
+  // A sole voter needs no connections, so it may be moved before it listens at the new address.
+  if (isSoleVoter) return undefined;
+  const isConfirmed = (id: ServerId): boolean =>
+    isReachable(id) && (moves.has(id) || isContactCurrent(context, id, sinceMs));
+  const half = halves.find((ids) => !isQuorum([ids], isConfirmed));
+  if (half === undefined) return undefined;
+  const summary = `too few of ${half.join(', ')} answer to confirm the change`;
+  return {
+    reason: [summary, ...failures.map(({ text }) => text)].join('; '),
+    isRetryable: isQuorum(halves, isReachable),
+  };
+}
+
+/**
+ * Whether a follower has responded since `sinceMs`, and has the committed entry of the latest
+ * election or change. Without that entry its contact time proves nothing: an election resets it,
+ * and after a move it dates from the old address.
+ */
+function isContactCurrent(
+  { id: ownId, configuration, commitIndex, leadership }: ServerContext,
+  id: ServerId,
+  sinceMs: number,
+): boolean {
+  const progress = leadership!.progress[id];
+  if (id === ownId || progress === undefined) return true;
+  const index = Math.max(leadership!.noOpIndex, configuration.index);
+  const lacksEntry = index <= commitIndex && progress.matchIndex < index;
+  return progress.contactMs >= sinceMs && !lacksEntry;
+}
