@@ -27,14 +27,16 @@ describe('the cluster of start', () => {
     expect(raftAddresses(reducedPlan)).toEqual(raftAddresses(plan));
     expect(replacementLines({ ...reducedPlan, retired: ['s4'] })).toEqual([
       's2 has no data in data, and is not started. If it is lost, replace it:',
-      '  raftchart serve --join 127.0.0.1:7101 --id s5 --data data/s5 --listen 127.0.0.1:7104 ' +
-        '--redis 127.0.0.1:7004',
-      '  raftchart member replace s2 s5=127.0.0.1:7104 --connect 127.0.0.1:7001',
+      '  raftchart serve --join 127.0.0.1:7101 --id s5 --data data/s5 --listen 127.0.0.1:7102 ' +
+        '--redis 127.0.0.1:7002',
+      '  raftchart member replace s2 s5=127.0.0.1:7102 --connect 127.0.0.1:7001',
     ]);
   });
 
-  it('does not reuse the address of an absent member', () => {
-    const lines = replacementLines(planWithout(plan, plan.servers.slice(2)));
-    expect(lines[1]).toContain('--listen 127.0.0.1:7104 --redis 127.0.0.1:7004');
+  it('gives a replacement the settings of the others, and quotes its folder', () => {
+    const reducedPlan = { ...planWithout(plan, plan.servers.slice(2)), folder: 'my data' };
+    const lines = replacementLines(reducedPlan, { password: 'secret', redisCluster: true });
+    expect(lines[1]).toMatch(/ --data 'my data\/s4' .* --redis-cluster$/u);
+    expect(lines[3]).toBe('These commands need RAFTCHART_PASSWORD.');
   });
 });

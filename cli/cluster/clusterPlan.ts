@@ -64,28 +64,49 @@ export function planWithout(plan: ClusterPlan, lost: readonly PlannedServer[]): 
   return { ...plan, absent, servers: plan.servers.filter((server) => !lost.includes(server)) };
 }
 
-/** Returns the commands that replace each absent server with a new one. */
-export function replacementLines(plan: ClusterPlan): readonly string[] {
+/** Returns an id of the form `s4` that is higher than all used ones. */
+export function nextServerId(usedIds: readonly ServerId[]): ServerId {
+  const numbers = usedIds.map((id) => Number(/^s(\d{1,15})$/u.exec(id)?.[1] ?? 0));
+  return `s${numbers.reduce((a, b) => Math.max(a, b), 0) + 1}`;
+}
+
+/**
+ * Returns the commands that replace each absent server with a new one. The new server takes over
+ * the ports of the old one, so that clients and additional groups keep theirs.
+ */
+export function replacementLines(
+  plan: ClusterPlan,
+  { password, redisCluster }: { readonly password?: string; readonly redisCluster?: boolean } = {},
+): readonly string[] {
   const { cluster, folder, servers, absent = {}, retired = [] } = plan;
   const usedIds = [...servers.map(({ id }) => id), ...Object.keys(absent), ...retired];
-  const highestNumber = Math.max(
-    ...usedIds.map((id) => Number(/^s(\d{1,6})$/u.exec(id)?.[1] ?? 0)),
-  );
-  const raftPorts = Object.values(raftAddresses(plan)).map((text) => parseAddress(text)!.port);
-  const port = Math.max(...raftPorts) - raftPortOffset + 1;
+  const ports = Object.values(raftAddresses(plan)).map((text) => parseAddress(text)!.port);
+  let lastPort = ports.reduce((a, b) => Math.max(a, b), 0);
   const [contact] = servers;
-  return Object.keys(absent).flatMap((id, i) => {
-    const newId = `s${highestNumber + 1 + i}`;
-    const raftAddress = `${loopback}:${port + i + raftPortOffset}`;
-    const dataArgs =
-      `--data ` + `${join(folder, newId)}${cluster === 'main' ? '' : ` --cluster ${cluster}`}`;
-    const addressArgs = `--listen ${raftAddress} --redis ${loopback}:${port + i}`;
+  const commands = Object.entries(absent).flatMap(([id, oldAddress]) => {
+    const newId = nextServerId(usedIds);
+    usedIds.push(newId);
+    const old = parseAddress(oldAddress)!;
+    const raftPort = old.host === loopback ? old.port : ++lastPort;
+    const serveArgs = [
+      `--join ${loopback}:${contact!.raftPort} --id ${newId}`,
+      `--data ${shellWord(join(folder, newId))}`,
+      cluster === 'main' ? [] : `--cluster ${cluster}`,
+      `--listen ${loopback}:${raftPort} --redis ${loopback}:${raftPort - raftPortOffset}`,
+      redisCluster === true ? '--redis-cluster' : [],
+    ];
     return [
       `${id} has no data in ${folder}, and is not started. If it is lost, replace it:`,
-      `  raftchart serve --join ${loopback}:${contact!.raftPort} ` +
-        `--id ${newId} ${dataArgs} ${addressArgs}`,
-      `  raftchart member replace ${id} ${newId}=${raftAddress} ` +
+      `  raftchart serve ${serveArgs.flat().join(' ')}`,
+      `  raftchart member replace ${id} ${newId}=${loopback}:${raftPort} ` +
         `--connect ${loopback}:${contact!.redisPort}`,
     ];
   });
+  const needsPassword = commands.length > 0 && password !== undefined;
+  return needsPassword ? [...commands, 'These commands need RAFTCHART_PASSWORD.'] : commands;
+}
+
+/** Quotes a word for the shell, if necessary. */
+export function shellWord(text: string): string {
+  return /^[\w./:@=+,-]+$/u.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
 }

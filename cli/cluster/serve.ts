@@ -1,7 +1,6 @@
 /** `raftchart serve`: runs one server of a cluster in this process until it is stopped. */
 import process from 'node:process';
 import { promisify } from 'node:util';
-import type { Status } from '../../actors/observing/status.js';
 import type { Address } from '../../actors/transport/address.js';
 import { tlsFiles } from '../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -12,12 +11,13 @@ import { inspectGroups } from '../../services/kv/nodeKvFolder.js';
 import { type KvServer, kvServer } from '../../services/kv/nodeKvServer.js';
 import type { KvGroupOptions } from '../../services/kv/server/kvServerOptions.js';
 import { CliError, throwAsCliError } from '../cliError.js';
-import { addressText, raftPortOffset } from '../optionValues.js';
+import { addressText } from '../optionValues.js';
 import { assertBootstrapped } from './assertBootstrapped.js';
 import { folderContent, validateFolderOwner } from './bootstrapCluster.js';
 import { groupAddress, groupAddresses } from './groups/groupPorts.js';
 import { bootstrapFolder, type InitOptions } from './init.js';
-import { prepareJoin } from './members/join.js';
+import { fetchMembership, prepareJoin } from './members/join.js';
+import { joinInstructions } from './members/joinAdvice.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from './securityOptions.js';
 import { ipcSupervisor, type StopMode, type Supervisor, terminalSupervisor } from './supervisor.js';
 import { statusIntervalMs } from './supervisorMessages.js';
@@ -65,26 +65,31 @@ export async function serve(options: ServeOptions): Promise<void> {
     const { password, redisWithoutPassword: noPasswordBeyondLoopback } = options;
     const authError = checkRedisAuth({ redisHost: redis.host, password, noPasswordBeyondLoopback });
     if (authError !== undefined) throwAsCliError(new Error(authError));
-    await prepareFolder(options);
-    await runUntilStopped(createServer(await hostedGroups(options)), supervisor, options);
+    const instructions = await prepareFolder(options);
+    const server = createServer(await hostedGroups(options));
+    await runUntilStopped(server, supervisor, options, instructions);
   } finally {
     supervisor.close();
   }
 }
 
-/** Bootstraps the folder, prepares it for joining, or checks that it belongs to this server. */
-async function prepareFolder(options: ServeOptions): Promise<void> {
-  const { servers = {}, join: addresses } = options;
-  if (options.bootstrap === true) return void (await bootstrapFolder({ ...options, servers }));
-  const isNew = addresses !== undefined && (await folderContent(options.data)).type === 'empty';
-  if (!isNew) return assertBootstrapped(options);
-  await prepareJoin({ ...options, join: addresses, address: advertisedAddress(options)! });
-}
-
-/** Returns the address that a joining server advertises. */
-function advertisedAddress({ address, listen }: ServeOptions): string | undefined {
-  const advertised = address ?? listen;
-  return advertised === undefined ? undefined : addressText(advertised);
+/**
+ * Bootstraps the folder, prepares it for joining, or checks that it belongs to this server. Returns
+ * the instructions for adding a joining server.
+ */
+async function prepareFolder(options: ServeOptions): Promise<readonly string[]> {
+  const { servers = {}, join, address = options.listen } = options;
+  if (options.bootstrap === true) await bootstrapFolder({ ...options, servers });
+  else if (join === undefined) await assertBootstrapped(options);
+  if (join === undefined) return [];
+  const joining = { ...options, join, address: addressText(address!) };
+  const content = await folderContent(options.data);
+  if (content.type === 'empty') return joinInstructions(await prepareJoin(joining), joining);
+  await assertBootstrapped(options);
+  // A member restarts without asking the others, which may be down.
+  const isWaiting = content.membersChanged !== true;
+  const info = isWaiting ? await fetchMembership(joining).catch(() => undefined) : undefined;
+  return joinInstructions(info?.report, joining);
 }
 
 /**
@@ -135,6 +140,7 @@ async function runUntilStopped(
   server: KvServer,
   supervisor: Supervisor,
   options: ServeOptions,
+  instructions: readonly string[],
 ): Promise<void> {
   let isStopping = false;
   let failure: Error | undefined;
@@ -164,25 +170,10 @@ async function runUntilStopped(
   // A stop during startup makes `start` fail, which is not an error.
   await start().catch((error) => isStopping || throwAsCliError(error));
   const stopReporting = reportStatusChanges(server, supervisor);
-  for (const line of joinInstructions(server.status(), options)) console.log(line);
+  if (server.status().members.length === 0) for (const line of instructions) console.log(line);
   await stopped;
   stopReporting();
   if (failure !== undefined) throwAsCliError(failure);
-}
-
-/** Returns instructions for adding a joining server, or nothing if it is already a member. */
-function joinInstructions(
-  { id, members }: Status,
-  { join: [contact] = [], ...rest }: ServeOptions,
-) {
-  const address = advertisedAddress(rest);
-  if (members.length > 0 || contact === undefined || address === undefined) return [];
-  // Assumes the port layout of `start` and the manual.
-  const redis = addressText({ ...contact, port: Math.max(1, contact.port - raftPortOffset) });
-  return [
-    'Waiting to be added to the cluster. Run this, with the Redis address of any member:',
-    `  raftchart member add ${id}=${address} --connect ${redis}`,
-  ];
 }
 
 /** Forces an exit if a hung disk blocks shutdown. Committed data is safe on the other servers. */

@@ -87,7 +87,8 @@ export async function startCluster(options: StartOptions): Promise<void> {
   const newClusterText = isNew ? 'a new cluster, ' : '';
   const ids = plan.servers.map(({ id }) => id).join(', ');
   display.printLine(`raftchart: starting ${ids}: ${newClusterText}data in ${plan.folder}`);
-  for (const line of [...missingDataLines, ...replacementLines(plan)]) display.printLine(line);
+  for (const line of [...missingDataLines, ...replacementLines(plan, options)])
+    display.printLine(line);
   const { password, redisCluster = false } = options;
   const { maxmemory = dataBytesMax(plan.servers.length) } = options;
   cluster = new LocalCluster({ ...plan, groups }, { password, redisCluster, maxmemory }, display);

@@ -1,17 +1,16 @@
 /**
- * Prepares a new server to join a running cluster: fetches the membership, checks that the id and
- * address are free, and only then initializes the empty folder. An operator adds the server
- * afterwards.
+ * Prepares a new server to join a running cluster: fetches the membership, checks that the id is
+ * free, and only then initializes the empty folder. An operator adds the server afterwards, or
+ * replaces the member whose address it has.
  */
 import { promisify } from 'node:util';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
 import { joinServer } from '../../../actors/server.js';
 import { nodeDisk } from '../../../actors/store/nodeDisk.js';
 import { walStore } from '../../../actors/store/wal/walStore.js';
-import type { Address } from '../../../actors/transport/address.js';
+import { isSameAddress } from '../../../actors/transport/address.js';
 import { type TcpClientPort, tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';
 import { tlsFiles } from '../../../actors/transport/tcp/nodeTls.js';
-import type { ServerId } from '../../../machines/entry.js';
 import { groupName, groupNumber } from '../../../services/kv/hosting/groupName.js';
 import { groupFolder } from '../../../services/kv/nodeKvFolder.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
@@ -21,15 +20,10 @@ import { CliError, throwAsCliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 import { groupAddress, groupAddresses } from '../groups/groupPorts.js';
 import { type ProtectionOptions, readTokenFile, tlsPathsOf } from '../securityOptions.js';
+import { type JoiningServer, validateJoin } from './joinAdvice.js';
 
-export interface JoinClusterOptions extends ProtectionOptions {
-  readonly id: ServerId;
-  readonly cluster: string;
+export interface JoinClusterOptions extends JoiningServer, ProtectionOptions {
   readonly data: string;
-  /** Raft addresses of servers in the cluster. */
-  readonly join: readonly Address[];
-  /** The address that this server advertises. */
-  readonly address: string;
   readonly password?: string | undefined;
 }
 
@@ -38,9 +32,10 @@ const retryDelayMs = 50;
 
 /**
  * Initializes an empty folder, including the additional groups that the same processes host.
- * Rejects with a {@link CliError}, without changing anything, if the server cannot join.
+ * Returns the first group's membership. Rejects with a {@link CliError}, without changing anything,
+ * if the server cannot join.
  */
-export async function prepareJoin(options: JoinClusterOptions): Promise<void> {
+export async function prepareJoin(options: JoinClusterOptions): Promise<MembersReport> {
   const { report, plan } = await fetchMembership(options);
   const otherGroups = [...colocatedGroups(report, plan)].map((number) =>
     optionsForGroup(options, number),
@@ -53,7 +48,7 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<void> {
   ];
   const allGroups = [options, ...otherGroups];
   for (const [i, groupOptions] of allGroups.entries()) {
-    const error = validateJoin(reports[i]!, groupOptions);
+    const error = validateJoin(reports[i]!, { ...options, cluster: groupOptions.cluster });
     if (error !== undefined) throw new CliError(error);
   }
   // The first group is written last, so its presence implies that the others are complete.
@@ -62,6 +57,7 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<void> {
       throwAsCliError,
     );
   }
+  return report;
 }
 
 /** Returns the numbers of the additional groups that the first group's processes also host. */
@@ -75,7 +71,8 @@ function colocatedGroups(
     const addresses = Object.values(
       groupAddresses(Object.fromEntries(members.map(({ id, address }) => [id, address])), number),
     );
-    return number > 1 && addresses.some((address) => servers.includes(address)) ? number : [];
+    const isListed = (address: string) => servers.some((other) => isSameAddress(other, address));
+    return number > 1 && addresses.some(isListed) ? number : [];
   });
   return new Set(numbers);
 }
@@ -92,27 +89,8 @@ function optionsForGroup(options: JoinClusterOptions, number: number): JoinClust
   };
 }
 
-/** Returns an error message if the cluster would reject this id or address. */
-function validateJoin(
-  { members, retired }: MembersReport,
-  { id, address, cluster }: JoinClusterOptions,
-): string | undefined {
-  const example = `"raftchart member replace ${id} NEW=${address}"`;
-  if (retired.includes(id)) {
-    return `${id} was removed from cluster ${cluster}, and ids cannot be reused; choose a new --id`;
-  }
-  if (members.some((member) => member.id === id)) {
-    const lostDataAdvice =
-      `if it has lost its folder, ` + `start it here under a new --id, then ${example}`;
-    return `${id} is a member of cluster ${cluster} already; ${lostDataAdvice}`;
-  }
-  const owner = members.find((member) => member.address === address);
-  if (owner === undefined) return undefined;
-  return `${address} is the address of ${owner.id}; give this server its own with --listen`;
-}
-
 /** Fetches the membership and the shard plan from the first server that responds. */
-async function fetchMembership(options: JoinClusterOptions) {
+export async function fetchMembership(options: JoinClusterOptions) {
   const port = openClientPort(options);
   try {
     const report = decodeReport(await requestWithRetry(port, options, 'members', new Uint8Array()));
@@ -167,7 +145,8 @@ function requestWithRetry(
     port.notices$.subscribe((notice) => {
       if (notice.type !== 'refused') return;
       errorByPeer.set(notice.peer, notice.reason.replace(/; trying the next server$/u, ''));
-      if (errorByPeer.size >= addresses.length) fail();
+      const failedServers = [...errorByPeer.keys()].filter((peer) => peer !== 'tls');
+      if (failedServers.length >= addresses.length) fail();
     });
     const send = (): void => {
       const request = { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes };

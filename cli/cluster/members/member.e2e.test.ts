@@ -80,6 +80,8 @@ describe('an invalid membership change', () => {
       [{ remove: ['s9'] }, /^s9 is no member: these are s1, s2, s3$/u],
       [{ add: { s4 } }, /^s4 at .* cannot be added: it does not answer: ECONNREFUSED$/u],
       [{ add: { s4: addressAt(s2.raftPort) } }, /is the address of s2; give s4 another/u],
+      [{ move: { s2: s4, s3: addressAt(ports[0]) } }, /^too few of .*; s2 at .*ECONNREFUSED/u],
+      [{ move: { s3: '127.0.0.300:1' } }, /is not an IPv4 address/u],
       [{ add: { s3: s4 } }, /^s3 is a member already/u],
       [{ move: { s3: addressAt(s1.raftPort) } }, /is the address of s1; give s3 another/u],
     ];
@@ -128,7 +130,7 @@ describe('a server that has lost its folder', () => {
     rmSync(path.join(workspace.folder, lost.id), { recursive: true });
 
     const joining = startJoining(lost.id, [lost.raftPort, lost.redisPort]);
-    const remedy = `raftchart member replace ${lost.id} NEW=${addressAt(lost.raftPort)}`;
+    const remedy = `raftchart member replace ${lost.id} s4=${addressAt(lost.raftPort)} --connect`;
     expect(await expectError(joining)).toContain(remedy);
     const bootstrapped = cluster.serve(lost);
     await eventually(() => {
@@ -140,17 +142,24 @@ describe('a server that has lost its folder', () => {
     await bootstrapped.ended;
   });
 
-  it('is replaced by a new server in one change, while the others continue', async () => {
+  it('is replaced at the same address in one change, while the others continue', async () => {
     const survivors = cluster.servers.filter((server) => server !== lost);
     await eventually(() => cluster.client(survivors[0]!).set('greeting', 'hello'));
-    const joining = startJoining('s4', ports);
-    const [, line = ''] = await joining.printed(/^ {2}raftchart (member add s4=.*)$/mu);
-    expect(line).toContain(`s4=${addressAt(ports[0])} --connect `);
-    const change = { add: { s4: addressAt(ports[0]) }, remove: [lost.id] };
+    const startReplacement = async () => {
+      const run = startJoining('s4', [lost.raftPort, ports[1]]);
+      const [, line = ''] = await run.printed(/^ {2}raftchart (member .*)$/mu);
+      expect(line).toContain(`member replace ${lost.id} s4=${addressAt(lost.raftPort)} --connect `);
+      return { run, args: line.split(' ') };
+    };
+    const { run: interrupted } = await startReplacement();
+    interrupted.signal('SIGTERM');
+    await interrupted.ended;
+    const { args } = await startReplacement();
+    const replacing = workspace.run(...args);
+    expect(await replacing.ended).toBe(0);
+    const change = { add: { s4: addressAt(lost.raftPort) }, remove: [lost.id] };
     const members = [...survivors.map(({ id }) => id), 's4'].join(', ');
-    expect(await applyChange(change)).toMatch(
-      new RegExp(`^done: the members are ${members}$`, 'mu'),
-    );
+    expect(replacing.stdout).toMatch(new RegExp(`^done: the members are ${members}$`, 'mu'));
     expect(await applyChange(change)).toBe(`already done: the members are ${members}`);
     const s4 = cluster.client({ ...lost, redisPort: ports[1] });
     await eventually(async () => expect(await s4.get('greeting')).toBe('hello'));

@@ -43,7 +43,8 @@ function learnerText(id: ServerId, follower: MembersView['followers'][string] | 
 }
 
 /** Returns the JSON form of the membership. */
-export function membersDocument({ from: _from, followers, ...report }: MembersView): object {
+export function membersDocument(view: MembersView): object {
+  const { from: _from, fronts: _fronts, followers, ...report } = view;
   const members = report.members.map((member) => {
     const { lagEntries = null, lagMs = null } = followers[member.id] ?? {};
     return { ...member, lagEntries, lagMs };

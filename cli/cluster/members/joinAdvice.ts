@@ -1,0 +1,79 @@
+/** The commands that `serve --join` tells the operator to run. They must work as printed. */
+import type { MembersReport } from '../../../actors/membersFormat.js';
+import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
+import type { ServerId } from '../../../machines/entry.js';
+import { addressText, raftPortOffset } from '../../optionValues.js';
+import { nextServerId, shellWord } from '../clusterPlan.js';
+
+export interface JoiningServer {
+  readonly id: ServerId;
+  readonly cluster: string;
+  /** Raft addresses of servers in the cluster. */
+  readonly join: readonly Address[];
+  /** The address that this server advertises. */
+  readonly address: string;
+  readonly tlsCert?: string;
+}
+
+/** Returns an error message if the cluster would reject this server's id. */
+export function validateJoin(report: MembersReport, server: JoiningServer): string | undefined {
+  const { members, retired } = report;
+  const { id, cluster, tlsCert } = server;
+  const memberIds = members.map((member) => member.id);
+  const newId = nextServerId([...memberIds, ...retired]);
+  const certificate = tlsCert === undefined ? '' : ` and a certificate for ${newId}`;
+  const remedy = `repeat this command with --id ${newId}${certificate}`;
+  if (retired.includes(id))
+    return `${id} was removed from cluster ${cluster}, and ids cannot be reused; ${remedy}`;
+  if (!memberIds.includes(id)) return undefined;
+  const command = memberCommand(report, { ...server, id: newId }, id);
+  return (
+    `${id} is a member of cluster ${cluster} already; if it has lost its folder, ${remedy}, ` +
+    `then run "${command}"`
+  );
+}
+
+/** Returns the instructions for a server that waits to be added, with or without a report. */
+export function joinInstructions(
+  report: MembersReport | undefined,
+  server: JoiningServer,
+): readonly string[] {
+  const owner = report?.members.find(
+    ({ id, address }) => id !== server.id && isSameAddress(address, server.address),
+  );
+  const place = owner === undefined ? '' : ` in place of ${owner.id}, whose address this is`;
+  return [
+    `Waiting to be added to the cluster${place}. Run this, with the Redis address of any member:`,
+    `  ${memberCommand(report, server, owner?.id)}`,
+  ];
+}
+
+function memberCommand(
+  report: MembersReport | undefined,
+  server: JoiningServer,
+  replacedId: ServerId | undefined,
+): string {
+  const change = replacedId === undefined ? 'add' : `replace ${replacedId}`;
+  const newMember = shellWord(`${server.id}=${server.address}`);
+  const redis = (report && reportedRedisAddress(report, replacedId)) ?? likelyRedisAddress(server);
+  return `raftchart member ${change} ${newMember} --connect ${shellWord(redis)}`;
+}
+
+/** Returns the Redis address of the reporting member, unless it is the one to be replaced. */
+function reportedRedisAddress(
+  { members, fronts = {} }: MembersReport,
+  replacedId: ServerId | undefined,
+): string | undefined {
+  const member = members.find(({ id }) => id !== replacedId && Object.hasOwn(fronts, id));
+  const front = member && parseAddress(fronts[member.id]!);
+  if (front === undefined) return undefined;
+  const isWildcard = ['0.0.0.0', '::'].includes(front.host);
+  const { host } = (isWildcard ? parseAddress(member!.address) : undefined) ?? front;
+  return addressText({ ...front, host });
+}
+
+/** Assumes the port layout of `start` and the manual. */
+function likelyRedisAddress({ join, address }: JoiningServer): string {
+  const contact = join.find((other) => !isSameAddress(addressText(other), address)) ?? join[0]!;
+  return addressText({ ...contact, port: Math.max(1, contact.port - raftPortOffset) });
+}
