@@ -151,7 +151,9 @@ export function findDefects(material: TlsMaterial, isServer: boolean): ReadonlyM
   const cause = `is not signed by ${describePart(options, 'ca')}`;
   const hint = 'or a certificate in between is missing or expired';
   add('issuer', 'cert', !isTrusted(own, issuers, serverCas) && `${cause}, ${hint}`);
-  const lacksUsage = tlsUsages.some((usage) => own.keyUsage?.includes(usage) === false);
+  // A certificate without the extension may be used for anything.
+  const usages = (own.keyUsage as readonly string[] | undefined) ?? tlsUsages;
+  const lacksUsage = tlsUsages.some((usage) => !usages.includes(usage));
   add('usage', 'cert', lacksUsage && 'needs the extended key usages serverAuth and clientAuth');
   return defects;
 }

@@ -54,11 +54,9 @@ function blockedTransactionLines(groups: readonly ShardGroupReport[]): string[] 
       const others = participants.filter((group) => group !== name);
       const awaited = others.filter((group) => unreachable.has(group));
       const seconds = countText(Math.floor(forMs / 1_000), 'second');
-      const lockText =
-        `${countText(slots, 'slot')} of ${name} ` + `locked for ${seconds} by a transaction`;
-      return (
-        `${lockText}, which waits for ` + `${(awaited.length > 0 ? awaited : others).join(' and ')}`
-      );
+      const lockText = `${countText(slots, 'slot')} of ${name} locked for ${seconds}`;
+      const awaitedText = (awaited.length > 0 ? awaited : others).join(' and ');
+      return `${lockText} by a transaction, which waits for ${awaitedText}`;
     }),
   );
 }
