@@ -33,6 +33,8 @@ export interface MembersReport {
   readonly wanted: readonly ServerId[];
   /** Every id that was ever removed. These ids cannot be reused. */
   readonly retired: readonly ServerId[];
+  /** The reporting server's Redis address by its id, if it has one. Absent in release 0.2.0. */
+  readonly fronts?: Readonly<Record<ServerId, string>>;
 }
 
 export function encodeReport(report: MembersReport): Uint8Array {

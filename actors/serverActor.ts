@@ -164,6 +164,7 @@ export class ServerActor {
     this.#members = new MembershipManager({
       id: options.id,
       cluster: options.clusterId,
+      front: options.front,
       servers: options.servers,
       transport,
       clock,

@@ -33,4 +33,6 @@ export interface ServerActorOptions {
   readonly turnLimits?: Partial<TurnLimits> | undefined;
   /** Replaces the server statechart, for mutation tests. */
   readonly machine?: typeof server | undefined;
+  /** The address of this process's Redis front end, for membership reports. */
+  readonly front?: string | undefined;
 }

@@ -87,8 +87,8 @@ describe('option parsers', () => {
     ['fe80::1', 'an IPv6 address needs brackets'],
     ['[1::2::3]:1', 'is not an IPv6 address'],
     ['127.0.0.300:1', 'four numbers from 0 to 255'],
-    ['10.0.1:1', 'four numbers from 0 to 255'],
-    ['10.0.0.010:1', 'would be read as octal'],
+    ['10.0.0.1.2:1', 'four numbers from 0 to 255'],
+    ['10.0.0.09:1', 'four numbers from 0 to 255'],
     ['h:70000', 'a port is a number from 1 to 65535'],
     ['redis://h:1', 'it is a URL'],
   ])('reject the address %s with the cause', (text, cause) => {

@@ -38,11 +38,9 @@ function validateHost(host: string): string | undefined {
   }
   if (!/^\d*(?:\.\d*)+$/u.test(host))
     return /[,;=/@"']/u.test(host) ? `${host} is not a host name` : undefined;
-  const numbers = host.split('.');
-  if (numbers.length !== 4 || numbers.some((number) => number === '' || Number(number) > 255))
-    return `${host} is not an IPv4 address, which has four numbers from 0 to 255`;
-  const octal = numbers.find((number) => number.startsWith('0') && Number(number) > 7);
-  return octal === undefined ? undefined : `${octal} would be read as octal; omit leading zeros`;
+  // The resolver also accepts short and octal forms such as 127.1, and so does the URL parser.
+  if (URL.canParse(`http://${host}`) && !host.endsWith('.')) return undefined;
+  return `${host} is not an IPv4 address, which has four numbers from 0 to 255`;
 }
 
 /** Returns the error message for an invalid address. `label` is a phrase like `of server s1`. */

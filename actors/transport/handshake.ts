@@ -109,9 +109,10 @@ export class Handshake {
     // This reply stops the peer permanently, so send it only after the cluster checks have passed.
     if (!isClient && this.knownServers.isRetired(hello.serverId))
       return { type: 'refused', reason: removalMessage(hello.serverId), cause: 'removed' };
-    const reason = isClient ? undefined : this.#validateServer(hello);
+    const isPeer = !isClient && !this.#isOwnProbe(hello);
+    const reason = isPeer ? this.#validateServer(hello) : undefined;
     if (reason !== undefined) return { type: 'refused', reason };
-    if (!isClient) this.#recordPeer(hello.serverId, hello);
+    if (isPeer) this.#recordPeer(hello.serverId, hello);
     if (hello.kind === 'raft' && hello.wallMs > 0)
       this.#notify({ type: 'toldTime', serverId: hello.serverId, wallMs: hello.wallMs });
     const { serverId, storeId } = this.#options;
@@ -204,6 +205,13 @@ export class Handshake {
       `${quoted(serverId)} belongs to cluster ${quoted(clusterId)}, ` +
       `${remote} to ${quoted(hello.clusterId)}; ${addressRemedy}`
     );
+  }
+
+  /** Whether this server has dialed itself, as a leader does to check its own new address. */
+  #isOwnProbe({ kind, serverId, receiverId, storeId }: Hello): boolean {
+    const own = this.#options;
+    const isOwnId = serverId === own.serverId && receiverId === own.serverId;
+    return kind === 'forward' && isOwnId && storeId === own.storeId;
   }
 
   #validateServer(hello: Hello): string | undefined {

@@ -152,7 +152,7 @@ class MemoryTransport implements Transport {
   ): void {
     const { queue, transports } = this.#network;
     const peer = transports.get(serverId);
-    const isReachable = this.isOpen && peer !== undefined && peer !== this;
+    const isReachable = this.isOpen && peer !== undefined;
     if (!isReachable || this.#network.isCut(this.serverId, serverId))
       return queue.run(() => done(new Error('it does not answer; start it first')));
     let joiningInfo: Newcomer | undefined;

@@ -238,9 +238,10 @@ export interface Transport {
    */
   reach?(reach: Reach): void;
   /**
-   * Handshake probe: connects to a server that is to be added, and disconnects again. Calls back
-   * once, with a one-line error if the server is unreachable, has another id, is from another
-   * cluster, or has a different store id than before.
+   * Handshake probe: connects to a server that is to be added or moved, which may be this one, and
+   * disconnects again. Calls back once, with a one-line error if the server is unreachable, has
+   * another id, is from another cluster, or has a different store id than before. The error is a
+   * RangeError if this transport can never use the address.
    */
   meet?(
     serverId: ServerId,

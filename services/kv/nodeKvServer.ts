@@ -233,6 +233,7 @@ class NodeKvServer implements KvServer {
       hasSeveralGroups: !isSingleGroup,
       dataBytesMax: maxBytes,
       heldBytes: () => this.#groups.reduce((sum, { heldBytes }) => sum + heldBytes, 0),
+      redisAddress: redisAddressOf(this.#options),
       neighbours: this.#connections,
       isFirst: cluster === this.#options.cluster,
       log: (about, line) => this.#log(about, isSingleGroup ? line : `${cluster}: ${line}`),

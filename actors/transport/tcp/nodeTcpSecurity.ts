@@ -6,6 +6,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { type Address, isLoopback } from '../address.js';
 import type { ClientTokenCheck } from '../handshake.js';
 import { tokenBytesMax } from '../handshakeFormat.js';
+import { normalizeSecret } from './nodeSecretFile.js';
 import type { TcpOptions } from './nodeTcpLimits.js';
 
 type SecurityOptions = Pick<
@@ -40,8 +41,10 @@ export function createTokenCheck({
   if (secret === undefined) return () => tls === undefined;
   const expectedDigest = digest(secret);
   // Compare digests in constant time, so that timing reveals nothing about the secret.
+  const isSecret = (token: string): boolean => timingSafeEqual(digest(token), expectedDigest);
+  // Clients of 0.2.0 send their token file with whatever an editor has added to it.
   return (token, isLocal = false) =>
-    (isLocal && clientToken === undefined) || timingSafeEqual(digest(token), expectedDigest);
+    (isLocal && clientToken === undefined) || isSecret(token) || isSecret(normalizeSecret(token));
 }
 
 /** Returns an error message if `token` has an invalid length. */

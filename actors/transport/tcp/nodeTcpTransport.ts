@@ -9,7 +9,7 @@ import type { Message } from '../../../machines/messages.js';
 import { Subject } from '../../observing/subject.js';
 import { ByteReader } from '../../wire/bytes.js';
 import { decodeMessage, mayCarryEntries } from '../../wire/wire.js';
-import { type Address, invalidAddressMessage, parseAddress } from '../address.js';
+import { type Address, invalidAddressMessage, parseAddress, validateAddress } from '../address.js';
 import { BufferRetainer } from '../bufferRetention.js';
 import { Handshake } from '../handshake.js';
 import { PeerErrorReporter } from '../peerErrorReporter.js';
@@ -107,12 +107,14 @@ class TcpTransport implements Transport {
 
   meet(serverId: ServerId, address: string, done: ProbeCallback): void {
     if (this.#state !== 'open') return failAsync(done, 'this transport is not open');
-    const parsed = parseAddress(address);
-    if (parsed === undefined)
-      return failAsync(done, invalidAddressMessage(`of server ${serverId}`, address));
-    const validationError = this.#validateAddress(`of server ${serverId}`, parsed);
-    if (validationError !== undefined) return failAsync(done, validationError);
-    probeJoiningServer(this.#context!, serverId, parsed, done);
+    const label = `of server ${serverId}`;
+    const parsed = validateAddress(address) === undefined ? parseAddress(address) : undefined;
+    const error =
+      parsed === undefined
+        ? invalidAddressMessage(label, address)
+        : this.#validateAddress(label, parsed);
+    if (error !== undefined) return queueMicrotask(() => done(new RangeError(error)));
+    probeJoiningServer(this.#context!, serverId, parsed!, done);
   }
 
   close(done: () => void): void {

@@ -50,6 +50,7 @@ export interface GroupHost {
   /** The memory limit for the data of all hosted groups, and their current use. */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
+  readonly redisAddress: string;
   readonly neighbours: ShardNeighbours<Uint8Array>;
   /** Whether this is the process's first group, which alone logs process-wide events. */
   readonly isFirst: boolean;
@@ -87,6 +88,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
     this.actor = new ServerActor({
       id,
       clusterId: cluster,
+      front: host.redisAddress,
       servers,
       stateMachine: this.memory.wrap(this.#sharded),
       transport,

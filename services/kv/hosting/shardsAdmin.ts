@@ -6,7 +6,7 @@
 
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { Clock } from '../../../actors/time/clock.js';
-import { parseAddress } from '../../../actors/transport/address.js';
+import { validateAddress } from '../../../actors/transport/address.js';
 import { overlap, type Shards } from '../../shardable/shardRanges.js';
 import type { ShardsEvent } from '../../shards/nextConfiguration.js';
 import {
@@ -50,7 +50,7 @@ function validateJoiningGroups(
     const isOfCluster = firstGroup(name) === cluster;
     if (!isOfCluster)
       return `${name} is not a group name of this cluster, such as ${groupName(cluster, 2)}`;
-    const areAddressesValid = servers.every((address) => parseAddress(address) !== undefined);
+    const areAddressesValid = servers.every((address) => validateAddress(address) === undefined);
     if (servers.length === 0 || !areAddressesValid)
       return `${name}: name its servers, as host:port`;
   }
