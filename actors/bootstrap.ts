@@ -68,7 +68,7 @@ export function joinServer(options: JoinOptions): Promise<void> {
 }
 
 interface StoreInitializer {
-  /** Whether a store that already belongs to this server was initialized the same way. */
+  /** Whether a store that this server already owns was initialized with the same settings. */
   readonly matchesExisting: (recovered: Recovered) => boolean;
   readonly write: (done: (error: Error | undefined) => void) => void;
 }
@@ -108,7 +108,7 @@ export interface BootstrapSpec {
 
 /** The term of the first entry. The first leader is elected in a later term. */
 const bootstrapTerm = 1;
-/** A longer fingerprint is truncated and gets a checksum, to fit in a handshake. */
+/** Maximum fingerprint length. A longer one is truncated and checksummed, to fit a handshake. */
 const fingerprintLengthMax = 500;
 
 /** Writes a server's identity and the first entry to an open, empty store. */
@@ -146,9 +146,9 @@ export function bootstrapFingerprint(servers: readonly ServerId[]): string {
 }
 
 /**
- * Returns the bootstrap fingerprint of an opened store. The identity lacks it in folders of the
- * first release and of joined servers. It then comes from the configuration, or from the members if
- * they have never changed.
+ * Returns the bootstrap fingerprint of an opened store, normally from its identity. Folders written
+ * by the first release, and those of servers that joined later, have none there. It is then taken
+ * from the configuration, or computed from the members if they have never changed.
  */
 export function recoveredFingerprint(
   { identity }: Recovered,

@@ -112,7 +112,7 @@ function memoryServerFactory<C, R, Q, A>(
   };
 }
 
-/** Rejects a factory that reuses an instance, which would apply each command once per server. */
+/** Rejects a factory that reuses an instance: every server would apply each command to it. */
 function requireDistinctInstances<C, R, Q, A>(
   make: MakeStateMachine<C, R, Q, A>,
 ): MakeStateMachine<C, R, Q, A> {

@@ -41,7 +41,7 @@ export class Mailbox {
     return this.#stepper?.snapshot;
   }
 
-  /** Sets the stepper. Until then, events are only queued. */
+  /** Sets the stepper that runs the statechart. Until then, events are only queued. */
   begin(stepper: Stepper): void {
     this.#stepper = stepper;
   }

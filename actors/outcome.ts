@@ -11,9 +11,9 @@ export type EntryOutcome =
   | { readonly type: 'answered'; readonly answer: CachedResult }
   /** Not applied, because the session expired. An earlier attempt may have been applied. */
   | { readonly type: 'expired'; readonly reason: string }
-  /** Never takes effect, so it is safe to retry on any server. */
+  /** The entry will never take effect, so it is safe to retry on any server. */
   | { readonly type: 'notDone'; readonly reason: string }
-  /** May have taken effect, or may still do so. */
+  /** The entry may have taken effect, or may still do so. */
   | { readonly type: 'unknown'; readonly reason: string };
 
 export type SettleCallback = (outcome: EntryOutcome) => void;

@@ -1,4 +1,4 @@
-/** The library's error type. `code` identifies the error, and `outcome` whether to retry. */
+/** The library's error type. `code` identifies the error; `outcome` says if a retry is safe. */
 import type { ServerId } from '../machines/entry.js';
 
 export type RaftErrorCode = `RAFT_${

@@ -1,6 +1,6 @@
 /**
- * Randomness as an injectable port. Each draw names its purpose, so that the simulator's values do
- * not depend on the order of unrelated draws.
+ * The injectable source of randomness. Each call names its purpose, so that in the simulator its
+ * value does not depend on the order of unrelated calls.
  */
 
 export interface Random {

@@ -41,7 +41,9 @@ export {
 export type { ChangeOptions } from './membership/changeMembers.js';
 export type { RaftEvent } from './observing/raftEvents.js';
 
-/** The outcome of `Server.propose`. `notDone` never takes effect; `unknown` may. */
+/**
+ * The outcome of `Server.propose`. A `notDone` command never takes effect; an `unknown` one may.
+ */
 export type Outcome<R> =
   | { readonly type: 'done'; readonly index: number; readonly value: R }
   /** Applied, and the state machine threw, as it does on every server. */
@@ -82,7 +84,7 @@ export interface Connection<C, R, Q = never, A = never> extends AsyncDisposable 
    * RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
    */
   watch(query: Q, options?: WatchOptions): Promise<A>;
-  /** Idempotent. */
+  /** Stops the server or cluster. Idempotent. */
   stop(): Promise<void>;
   readonly events$: Stream<RaftEvent>;
 }
@@ -162,7 +164,10 @@ export function internalsOf(server: object): ServerInternals {
   return internalsByServer.get(server)!;
 }
 
-/** True: succeeded. A string: rejected for that reason. Undefined: still in progress. */
+/**
+ * The state of an operation: true if it succeeded, a reason or an error if it failed, and undefined
+ * while it is in progress.
+ */
 type OperationResult = true | string | Error | undefined;
 
 class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {

@@ -1,6 +1,7 @@
 /**
- * Assembles a server's time sources: a jump-free clock checked against the cluster's, the protocol
- * timers, and latency measurements. They post events to the statechart and emit diagnostics.
+ * Assembles a server's time sources: a clock that never jumps and is checked against cluster time,
+ * the protocol timers, and latency measurements. These post events to the statechart and emit
+ * diagnostics.
  */
 import type { ServerEvent } from '../machines/context.js';
 import type { RaftEvent } from './observing/raftEvents.js';

@@ -45,7 +45,7 @@ export class TimeSlicer {
     } else if (nowMs - this.#sliceStartMs >= sliceMsMax) this.#isBudgetSpent = true;
   }
 
-  /** Starts a new slice, and runs queued tasks until its budget is spent. */
+  /** Resets the time budget, and runs queued tasks until it is spent. */
   #resume(): void {
     this.#sliceStartMs = undefined;
     this.#isBudgetSpent = false;

@@ -1,7 +1,8 @@
 /**
  * Limits on the work done in one event-loop tick, so that a server that is catching up still
  * handles messages and timers. They affect neither correctness nor measurable speed, so users
- * cannot set them. The simulator uses small values, so that short runs exercise the slicing.
+ * cannot set them. The simulator uses small values, so that even short simulations split work
+ * across ticks.
  */
 
 export interface TurnLimits {

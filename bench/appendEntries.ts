@@ -23,7 +23,7 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   return isMet;
 }
 
-/** Uses several short logs, as compaction would. A huge one would measure garbage collection. */
+/** Uses several short logs, as with compaction. With one huge log, garbage collection dominates. */
 function measure(): number {
   let micros = 0;
   for (let log = 0; log < logCount; log++) micros += appendTo(newFollower());

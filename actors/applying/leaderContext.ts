@@ -19,5 +19,5 @@ export interface Office<C> {
   propose(command: C, onSettled?: (isApplied: boolean) => void): void;
 }
 
-/** Cleanup function, called when the server loses leadership or stops. */
+/** The leader context's cleanup function, called when the server loses leadership or stops. */
 export type LeaveOffice = () => void;

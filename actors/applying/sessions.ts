@@ -28,7 +28,7 @@ export interface SessionLimits {
   readonly sessionExpiryMs: number;
   /** Maximum total size of cached results, including per-result overhead. Default 64 MiB. */
   readonly answerBytesMax: number;
-  /** Window of accepted sequence numbers, starting at `firstUnacknowledged`. Default 256. */
+  /** How many sequence numbers are accepted, counting from `firstUnacknowledged`. Default 256. */
   readonly requestsInFlightMax: number;
 }
 
@@ -52,7 +52,7 @@ export interface CachedResult {
 }
 
 export interface SessionSnapshot {
-  /** Index of its openSession entry. */
+  /** The session id: the log index of the session's openSession entry. */
   readonly id: number;
   /** Log time of the session's latest entry, in ms. */
   readonly touchedMs: number;
@@ -69,7 +69,7 @@ export type DedupDecision =
   | { readonly type: 'expired' }
   /** The client has already acknowledged this sequence number. */
   | { readonly type: 'forgotten' }
-  /** The sequence number is beyond the window. The entry has no effect. */
+  /** The sequence number is too far ahead (see `requestsInFlightMax`). The entry has no effect. */
   | { readonly type: 'tooFar' };
 
 interface MutableSession extends Omit<SessionSnapshot, 'answers'> {
@@ -78,7 +78,7 @@ interface MutableSession extends Omit<SessionSnapshot, 'answers'> {
   readonly answers: ChurnMap<number, CachedResult>;
   /** Total size of the session's cached results, including overhead. */
   bytes: number;
-  /** Copy-on-write marker: the session is mutable only in the table's current generation. */
+  /** For copy-on-write. If the table's generation is newer, copy the session before changing it. */
   readonly generation: number;
 }
 
@@ -165,7 +165,7 @@ export class SessionTable {
     while (this.#resultBytes > this.#limits.answerBytesMax) this.#evictOldest();
   }
 
-  /** Returns a point-in-time view: a shallow copy of each session, with copy-on-write results. */
+  /** Returns a point-in-time view of the sessions. Their result maps are shared, copy-on-write. */
   freeze(): readonly SessionSnapshot[] {
     this.#generation++;
     const sessions = [...this.#sessions.all.values()];
@@ -194,7 +194,7 @@ export class SessionTable {
     return session;
   }
 
-  /** Discards acknowledged results. A delayed entry with an older value is ignored. */
+  /** Discards acknowledged results. Does nothing unless `firstUnacknowledged` has advanced. */
   #acknowledge(session: MutableSession, firstUnacknowledged: number): void {
     const before = session.firstUnacknowledged;
     if (firstUnacknowledged <= before) return;

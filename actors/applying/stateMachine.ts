@@ -24,10 +24,10 @@ export interface StateMachine<C, R, Q = never, A = never> {
   /** Evaluates a query against the current state, without changing it. */
   query?(query: Q): A;
   /**
-   * A long-polling query: calls `answer` once the result differs from what the query says the
-   * client already knows. Calls it at most once: synchronously, or during a later apply or restore.
-   * Must not change the state. Returns an idempotent cancel function. The server may also pass the
-   * same query to `query` at any time, to get the current result.
+   * Runs a long-polling query. The query states what the client already knows, and `answer` is
+   * called once the result differs from that. It is called at most once: synchronously, or during a
+   * later apply or restore. Must not change the state. Returns an idempotent cancel function. The
+   * server may also pass the same query to `query` at any time, to get the current result.
    */
   watch?(query: Q, answer: (answer: A) => void): () => void;
   /**
@@ -39,7 +39,10 @@ export interface StateMachine<C, R, Q = never, A = never> {
   tick?(at: number, index?: number): void;
   /** Returns the log time (ms) of the earliest pending timer, if any. */
   dueMs?(): number | undefined;
-  /** Returns a point-in-time view of the state in constant time. It is iterated between entries. */
+  /**
+   * Returns a point-in-time view of the state, in constant time. The server iterates over the view
+   * while it continues to apply entries.
+   */
   snapshot(): Iterable<Uint8Array>;
   /** Replaces the state with the output of `snapshot`. Chunk boundaries may differ. */
   restore(chunks: Iterable<Uint8Array>): void;

@@ -136,7 +136,7 @@ export class Watches {
     if (response !== undefined) watch.respond(response);
   }
 
-  /** Completes the watches that have timed out, and schedules the next sweep. */
+  /** Completes the watches that have timed out, and schedules the next timeout check. */
   #sweep(): void {
     this.#cancelSweep = undefined;
     const { clock } = this.#options;

@@ -13,9 +13,9 @@ import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer, ForwardRequest } from '../transport/transport.js';
 
 /**
- * Delivers requests to the current leader, in call order. It calls `done` at most once per request,
- * synchronously or later, and never throws. It may report `notDone` only if that attempt can never
- * take effect. In any other failure it reports `unknown` or nothing.
+ * Delivers requests to the current leader, in call order. The port calls `done` at most once per
+ * request, synchronously or later, and never throws. It may report `notDone` only if that attempt
+ * can never take effect. After any other failure it reports `unknown`, or never calls `done`.
  */
 export interface RequestPort {
   request(request: ForwardRequest, done: (response: ForwardAnswer) => void): void;
@@ -85,7 +85,10 @@ export class SessionClient {
     return this.#clock.monotonicMs();
   }
 
-  /** Queues events to avoid re-entrancy: ports may respond synchronously, and callbacks submit. */
+  /**
+   * Queues events to avoid re-entrancy: a port may respond synchronously, and a callback may submit
+   * a new request.
+   */
   #dispatch(event: ClientEvent): void {
     this.#events.push(event);
     if (this.#isStepping) return;

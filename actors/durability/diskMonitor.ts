@@ -20,9 +20,9 @@ export interface DiskMonitorOptions {
 
 /** Poll interval for free space on a full disk, in ms. */
 const freeSpacePollMs = 1_000;
-/** A write is stalled once it takes this many times the recent latency. */
+/** A write counts as stalled once it takes this many times as long as recent writes. */
 const latencyFactor = 4;
-/** Caps that allowance at this many times `stallMs`. */
+/** The timeout derived from `latencyFactor` is capped at this many times `stallMs`. */
 const stallFactorMax = 5;
 /** Assumed worst-case disk throughput, which extends the timeout for large writes. */
 const bytesPerMs = 10_000;
@@ -55,7 +55,7 @@ export class DiskMonitor {
   onWrite(number: number, bytes = 0): void {
     if (this.#sampledWrite.number === 0) {
       const atMs = this.#options.clock.monotonicMs();
-      // Time spent waiting for free space is not disk latency.
+      // Do not sample on a full disk: time spent waiting for free space is not disk latency.
       if (this.#hasFreeSpace) this.#sampledWrite = { number, atMs };
       if (this.#lastPendingWrite === 0) this.#headSinceMs = atMs;
     }
@@ -115,7 +115,10 @@ export class DiskMonitor {
     return Math.max(stallMs, allowanceMs) + this.#largestWrite.bytes / bytesPerMs;
   }
 
-  /** Defers the check by a tick, so that writes completed during a process pause are seen first. */
+  /**
+   * Schedules a check. It runs a tick after its timer, so that writes that completed while the
+   * process was paused are seen first.
+   */
   #scheduleCheck(ms: number): void {
     const { clock } = this.#options;
     this.#cancelCheck = clock.schedule(ms, () =>

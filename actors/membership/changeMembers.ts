@@ -17,7 +17,7 @@ import { removedReason } from './members.js';
 /** The latest configuration in a log. */
 type MembershipView = Pick<MembersReport, 'members' | 'index' | 'wanted' | 'isCommitted'>;
 
-/** A view of the log that shows a change's progress: one server's, or the most advanced one. */
+/** The log in which a change's progress is tracked: a given server's, or the most advanced one. */
 export interface ChangeLog {
   members(): MembershipView | undefined;
   /** The highest known term. */
@@ -154,9 +154,9 @@ class PendingChange {
   }
 
   /**
-   * Finishes the wait if the change has completed or was cancelled. Returns whether to resend the
-   * request: if an entry of a later term is committed and the log still lacks the change, the
-   * change was lost with its leader.
+   * Finishes the wait if the change has completed or was cancelled. Returns whether the request
+   * must be resent. That is the case if an entry of a later term is committed and the log still
+   * lacks the change, which means that the change was lost when the leader changed.
    */
   #checkProgress(view: MembershipView | undefined): boolean {
     const hasResponse = this.#index !== undefined || this.#unknownReason !== undefined;

@@ -113,7 +113,7 @@ export function inspectFeed({ id, steps$ }: InspectableActor, inspect: Inspect):
   });
 }
 
-/** Inspectors display an actor's id only if it differs from its session id. */
+/** Adds a prefix: inspectors display an actor's id only if it differs from its session id. */
 function sessionIdOf(id: ServerId): string {
   return `raft:${id}`;
 }
@@ -142,7 +142,7 @@ function plainSnapshot({ value, context }: ServerSnapshot): PlainSnapshot {
   return {
     status: 'active',
     value,
-    // Copied lazily: this is the expensive part, and many inspectors read only a few snapshots.
+    // The context is copied lazily: that is expensive, and many inspectors read few snapshots.
     get context() {
       contextCopy ??= toPlain(context);
       return contextCopy;

@@ -45,15 +45,17 @@ export type RaftEvent =
    */
   | { readonly type: 'entriesForgotten'; readonly by: ServerId; readonly index: number }
   /**
-   * The condition of the disk changed. A stall has the `cause` `threadPool` if writes wait for a
-   * thread of Node's pool, which other work of the process occupies.
+   * The condition of the disk changed. For a stall, `cause` is `threadPool` if writes are waiting
+   * because other work in this process occupies Node's thread pool.
    */
   | { readonly type: 'diskChanged'; readonly disk: DiskCondition; readonly cause?: 'threadPool' }
   /** The process or its event loop stalled for about `ms` milliseconds. */
   | { readonly type: 'stalled'; readonly ms: number }
   /** The wall clock jumped by `ms` milliseconds. Log time does not jump, and adjusts slowly. */
   | { readonly type: 'clockJumped'; readonly ms: number }
-  /** The wall clock is `ms` milliseconds ahead of the cluster's time, which this server uses. */
+  /**
+   * The machine's clock is `ms` milliseconds ahead of cluster time. The server uses cluster time.
+   */
   | { readonly type: 'clockApart'; readonly ms: number }
   /**
    * An instance of a replicated machine failed, and is frozen until an operator or the application

@@ -21,7 +21,7 @@ export interface Status {
   readonly snapshotIndex: number;
   /** Log time: the timestamp of the last applied entry, in ms since 1970; initially 0. */
   readonly logTimeMs: number;
-  /** Lead of the machine's clock over this server's time, in ms. Present only above one second. */
+  /** How far the machine's clock is ahead of this server's time, in ms. Set only above a second. */
   readonly clockAheadMs?: number;
   /** Number of open client sessions. */
   readonly sessions: number;
@@ -139,7 +139,7 @@ function followersOf(
   return Object.fromEntries(followers);
 }
 
-/** Returns the first timestamp after `index`. Entries before the very first command have none. */
+/** Returns the first timestamp after `index`. Entries before the log's first command have none. */
 function stampAfter(log: Log, index: number): number | undefined {
   const oldest = log.entryAt(Math.max(index + 1, log.firstIndex)) ?? log.base;
   if (oldest.stampMs > 0) return oldest.stampMs;

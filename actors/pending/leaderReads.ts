@@ -1,6 +1,7 @@
 /**
  * Serves linearizable reads at the leader, and advances log time. When a state machine timer is due
- * by the leader's clock, a `tick` entry is proposed: before a read is served, and on an idle log.
+ * by the leader's clock, the leader proposes a `tick` entry. It does so before serving a read, and
+ * when no other entries are being appended.
  */
 import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
@@ -38,7 +39,7 @@ export class LeaderReads {
     else for (const read of ready) read(undefined);
   }
 
-  /** Schedules a tick for the state machine's next timer, so that it fires on an idle log too. */
+  /** Schedules a tick for the state machine's next timer, so it fires even without new entries. */
   scheduleTick(): void {
     const { stateMachine, clock, isLeader, runGuarded: guarded, propose } = this.#options;
     const dueMs = stateMachine.dueMs?.();

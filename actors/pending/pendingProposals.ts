@@ -15,7 +15,10 @@ interface PendingProposal {
   readonly term: number;
   readonly settle: SettleCallback;
   readonly deadlineMs: number;
-  /** An earlier term's proposal at this index: truncated here, but it may commit elsewhere. */
+  /**
+   * A proposal from an earlier term at the same index. Its entry was truncated from this log, but
+   * may still be committed through another server.
+   */
   readonly earlier: PendingProposal | undefined;
 }
 
@@ -42,7 +45,7 @@ export class PendingProposals {
     return this.#byIndex.all().flatMap(oldestFirst).length;
   }
 
-  /** Settles the proposals at an applied entry's index. Only a matching term gets `outcome`. */
+  /** Settles the proposals at an applied entry's index. Only the one in its term gets `outcome`. */
   onApplied({ index, term }: Entry, outcome: EntryOutcome): void {
     let pending = this.#byIndex.take(index);
     for (; pending !== undefined; pending = pending.earlier) {

@@ -3,7 +3,7 @@
  * next round. A confirmed read then waits until its read index is applied (§8, thesis §6.4).
  */
 
-/** Called with undefined when the local state may be read, or otherwise with the reason why not. */
+/** Called with undefined when the local state may be read, or with the reason for a rejection. */
 export type ReadCallback = (rejection: string | undefined) => void;
 
 interface ConfirmedBatch {
@@ -45,7 +45,8 @@ export class ReadQueue {
 
   /**
    * Fails the pending reads when the server loses leadership or stops; they are safe to retry.
-   * Confirmed reads with a read index up to `commitIndex` are kept, since it will be applied.
+   * Confirmed reads are kept if their read index is at most `commitIndex`, since those entries will
+   * still be applied.
    */
   rejectPending(reason: string, commitIndex = 0): void {
     const uncommitted = this.#confirmed.filter((batch) => batch.readIndex > commitIndex);

@@ -10,7 +10,7 @@
 import { ChurnMap } from './churnMap.js';
 
 const slotsMin = 64;
-/** A ring larger than this is released when it becomes empty. */
+/** Once empty, a ring buffer with more slots than this is released. */
 const slotsKeptMax = 4_096;
 
 export class SequenceMap<T extends object> {
@@ -20,7 +20,10 @@ export class SequenceMap<T extends object> {
   #first = 0;
   #end = 0;
   #count = 0;
-  /** Entries below `#first`, moved out so that a long-lived one does not grow the ring. */
+  /**
+   * Entries with keys below `#first`. They are kept outside the ring, so that a long-lived entry
+   * does not force it to grow.
+   */
   #stragglers = new ChurnMap<number, T>();
 
   get size(): number {

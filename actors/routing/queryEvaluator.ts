@@ -55,7 +55,10 @@ export class QueryEvaluator {
     });
   }
 
-  /** Evaluates a forwarded query. A result above the sender's limit is replaced by the index. */
+  /**
+   * Evaluates a forwarded query. If the result exceeds the sender's size limit, responds with only
+   * the log index, from which the sender computes the result itself.
+   */
   serveForwarded(forwarded: Forwarded): void {
     const { bytes, answerBytesMax = Number.POSITIVE_INFINITY } = forwarded;
     this.#evaluate(bytes, backpressureOf(forwarded), (response) => {
@@ -64,7 +67,10 @@ export class QueryEvaluator {
     });
   }
 
-  /** Evaluates a query when the time slice and backpressure allow, usually synchronously. */
+  /**
+   * Evaluates a query, usually at once. Waits if this tick's time budget is spent, or if the client
+   * cannot accept a response yet.
+   */
   #evaluate(query: Uint8Array, whenRoom: Backpressure, respond: Respond): void {
     this.#slices.run(() => {
       let bytes = 0;

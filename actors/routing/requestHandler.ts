@@ -32,8 +32,8 @@ import {
  * copies for a slow client.
  *
  * To recognize the entry, this server tags the command with a number in its `sequence` field, which
- * a command without a session does not use. Another server may pick the same tag, so the index from
- * the leader selects the result.
+ * a command without a session does not use. Another server may pick the same tag, so the index in
+ * the leader's response decides which of the captured results is the right one.
  */
 export class ForwardedResults {
   /** For each tag, the encoded results of the entries that carry it, by log index. */
@@ -148,7 +148,10 @@ export class RequestHandler {
     else this.#propose(kind, request, respond);
   }
 
-  /** Serves a request. Rejects one for another term, which could reorder the sender's requests. */
+  /**
+   * Serves a request. One that is addressed to another term is rejected, because serving it could
+   * reorder the sender's requests.
+   */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
     if (needsNoLeader(forwarded)) return this.#serveLongPoll(forwarded);
@@ -157,7 +160,8 @@ export class RequestHandler {
         if (response.type === 'done' && response.isLeftOut)
           return queries.serveForwarded(forwarded);
         const trimmed = omitLargeResult(forwarded, response, forwardedResultBytesMax);
-        // The sender waits to apply the entry. A read round sends it the commit index at once.
+        // The sender must apply the entry to get the result. Start an empty read, so that its
+        // confirmation round sends the commit index at once.
         if (trimmed !== response) actor.read(() => {});
         forwarded.answer(trimmed);
       });

@@ -52,7 +52,7 @@ interface Route {
   readonly inFlight: SequenceMap<RoutedRequest>;
   /** Rejected requests. To preserve order, they are retried only once none are in flight. */
   readonly rejected: RoutedRequest[];
-  /** Whether the route accepts no more requests. */
+  /** Whether the route is closing: it accepts no new requests, and waits for those in flight. */
   isDraining: boolean;
   /** Cancels the timer that closes the stream after a leader change. */
   cancelClose: Cancel | undefined;
@@ -98,7 +98,10 @@ export class Router {
     });
   }
 
-  /** Routes a request and calls `done` once. A query waits for `whenRoom` without a deadline. */
+  /**
+   * Routes a request and calls `done` once. `whenRoom` is a backpressure hook, for which a query
+   * waits without a deadline.
+   */
   request(
     payload: ForwardRequest,
     done: (response: ForwardAnswer) => void,
@@ -151,7 +154,10 @@ export class Router {
     if (this.#isStopped) this.#rejectQueued();
   }
 
-  /** Sends the queue if a leader is known and the old route has drained. True means run again. */
+  /**
+   * Sends the queued requests if a leader is known and none are in flight on an old route. Returns
+   * true if it should be called again.
+   */
   #sendQueued(): boolean {
     if (this.#route?.isDraining && this.#route.inFlight.size === 0) this.#dropRoute(this.#route);
     this.#route ??= this.#findRoute();
@@ -275,7 +281,7 @@ export class Router {
     this.#pump();
   }
 
-  /** Returns the expired requests. They are a prefix, since deadlines only increase. */
+  /** Returns the expired requests. They come first, since later requests have later deadlines. */
   #expiredPrefix(requests: Iterable<RoutedRequest>): RoutedRequest[] {
     const expired: RoutedRequest[] = [];
     for (const request of requests) {

@@ -9,7 +9,7 @@ import { frameCrc, type SnapshotHead, sectionCodes, snapshotFormat } from './sna
 const { magic, version, prologueBytes, frameHeaderBytes } = snapshotFormat;
 const { bodyBytesMax, configurationBytesMax } = snapshotFormat;
 
-/** Callbacks of the decoder, in the order of their calls. Their errors propagate from `push`. */
+/** The decoder's callbacks, listed in call order. Errors that they throw propagate from `push`. */
 export interface SnapshotListener {
   /** Called once, before the state. */
   head(head: SnapshotHead): void;

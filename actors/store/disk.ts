@@ -57,7 +57,7 @@ export interface ReadableFile {
   close(done: () => void): void;
 }
 
-/** Returns whether preallocation of a file is far enough ahead of demand to be throttled. */
+/** Returns whether a file's preallocation is far enough ahead that it can afford to slow down. */
 export type HasTime = (allocatedBytes: number) => boolean;
 
 /**
@@ -103,7 +103,7 @@ export interface Disk {
   replace(name: string, bytes: Uint8Array, done: Done): void;
   /** Removes a file durably, by also syncing the folder. */
   remove(name: string, done: Done): void;
-  /** Whether writes wait because other work of the process occupies the threads that do I/O. */
+  /** Whether writes are waiting because other work in this process occupies the I/O threads. */
   isThreadPoolBusy?(): boolean;
 }
 

@@ -64,7 +64,7 @@ export interface Recovered {
   readonly votedFor: ServerId | undefined;
   /** Last included entry of the newest durable snapshot; undefined if there is no snapshot. */
   readonly snapshot: LogBase | undefined;
-  /** The entry just before `entries`, at or before the end of the snapshot. Initially index 0. */
+  /** The entry just before `entries`. Its index is at most the snapshot's, and initially 0. */
   readonly base: LogBase;
   /** The consecutive entries after `base`. */
   readonly entries: readonly Entry[];
@@ -190,7 +190,7 @@ export interface LogStore {
   compact(index: number): void;
   /** Checks for free space again. Always reports the result through `StoreListener.room`. */
   findRoom(): void;
-  /** Whether writes wait because other work of the process occupies the threads that do I/O. */
+  /** Whether writes are waiting because other work in this process occupies the I/O threads. */
   isThreadPoolBusy?(): boolean;
   /**
    * Calls back once all queued writes are durable or have failed, and all files are closed.

@@ -129,7 +129,7 @@ class MemoryStore implements LogStore {
     this.#snapshots.dropOlder();
   }
 
-  /** Memory never reports a lack of space. */
+  /** Always reports free space: a memory store is never full. */
   findRoom(): void {
     this.#defer(() => this.#listener?.room(true));
   }

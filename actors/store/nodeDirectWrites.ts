@@ -8,12 +8,12 @@
 import * as fs from 'node:fs';
 
 const blockBytes = 4096;
-/** Size of the window. Larger writes fall back to buffered I/O. */
+/** Maximum size of the cached part of the file (the window). Larger writes use buffered I/O. */
 const windowBytesMax = 1024 * 1024;
 /** Minimum read size when the window moves to a region with unknown content. */
 const readAheadBytes = 256 * 1024;
 
-/** The `statfs` types of ext4 and XFS. Elsewhere direct I/O is slower or has other semantics. */
+/** The `statfs` types of ext4 and XFS. On others, direct I/O is slower or behaves differently. */
 const supportedFileSystems = new Set([0xef53, 0x58465342]);
 
 /** A resizable ArrayBuffer is page-aligned, and its pages are allocated on first use. */

@@ -1,8 +1,8 @@
 /**
  * The `Disk` port on `node:fs`: folder operations. File I/O is in `nodeDiskFile.ts`.
  *
- * The errors of `fs` callbacks are tested for truth: on success Node passes null, but Deno may pass
- * undefined.
+ * The `error` argument of `fs` callbacks is checked for truthiness, because on success Node passes
+ * null, but Deno may pass undefined.
  */
 import * as fs from 'node:fs';
 import path, { dirname, join, resolve } from 'node:path';
@@ -101,7 +101,7 @@ class NodeDisk implements Disk {
   }
 
   open(name: string, done: Done<DiskFile>): void {
-    // A killed process may have left directory entries that are not durable yet.
+    // Sync the folder: a killed process may have left directory entries that are not durable.
     this.#syncFolders([this.place], (error) => {
       if (error === undefined) this.#open(name, false, done);
       else done(error, noFile);

@@ -1,4 +1,4 @@
-/** Turns file system errors into messages that name operation, folder, reason and remedy. */
+/** Turns file system errors into messages that give the operation, folder, reason and remedy. */
 import { replaceServerRemedy } from './remedy.js';
 
 const chooseFolderRemedy = 'choose another folder with --data';

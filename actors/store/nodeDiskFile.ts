@@ -20,7 +20,10 @@ import type { DirectWrites } from './nodeDirectWrites.js';
 import { nodeDiskError } from './nodeDiskError.js';
 import { trackWrite } from './nodeThreadPool.js';
 
-/** On other platforms O_DSYNC does not flush the drive's own cache, but Node's fdatasync does. */
+/**
+ * Whether to use O_DSYNC. Outside Linux it does not flush the drive's own cache, whereas Node's
+ * fdatasync does.
+ */
 const writesThrough = process.platform === 'linux';
 /** Flags for opening the descriptor of a {@link NodeDiskFile}. */
 export const writeThroughFlags = fs.constants.O_RDWR | (writesThrough ? fs.constants.O_DSYNC : 0);
@@ -149,9 +152,9 @@ const throttlePauseMs = 10;
  * Preallocates a new file by writing zeros. Merely reserving the space would add a metadata update
  * to the first sync of each block.
  *
- * Each chunk is synced at once, because log writes queue behind earlier disk writes. All servers
- * preallocate at the same log position, so a quorum cannot mask that delay. While `hasTime` allows
- * it, chunks are therefore small and separated by pauses.
+ * Each chunk is synced at once, because log writes have to wait for earlier disk writes. All
+ * servers preallocate at the same log position, so that wait would delay the whole quorum. While
+ * `hasTime` allows it, chunks are therefore small and separated by pauses.
  */
 export function fillWithZeros(
   descriptor: number,
@@ -176,8 +179,8 @@ export function fillWithZeros(
 }
 
 /**
- * A growing file is synced after this many bytes. Syncs are kept small because they delay writes to
- * the log.
+ * A `GrowingFile` is synced after this many bytes. Syncs are kept small because they delay writes
+ * to the log.
  */
 const unsyncedBytesMax = 1024 * 1024;
 

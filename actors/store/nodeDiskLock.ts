@@ -68,7 +68,7 @@ function addLockSocket(path: string, release: Release, done: LockCallback): void
   );
 }
 
-/** Folders that this process has locked by PID file. Any other file with this PID is stale. */
+/** Folders that this process has locked by PID file. Elsewhere, a file with its PID is stale. */
 const lockedFolders = new Set<string>();
 
 /** Locks a folder with a PID file. Portable; used on systems without abstract sockets. */
@@ -133,7 +133,7 @@ function readOwnerPid(file: string): number {
   }
 }
 
-/** This process's own PID counts as dead: it was left by an earlier process with the same PID. */
+/** This process's own PID counts as dead: an earlier process with that PID left the lock file. */
 function isAlive(pid: number): boolean {
   if (pid <= 0 || pid === process.pid) return false;
   try {

@@ -102,7 +102,7 @@ function probe(path: string): Promise<SocketState> {
     socket.on('end', () => finish(response === 'held' ? 'held' : 'wanted'));
     socket.on('error', ({ code }: NodeJS.ErrnoException) => {
       const isStale = code === 'ECONNREFUSED' || code === 'ENOENT';
-      // A reset means that the owner is closing its socket; probe it again later.
+      // A connection reset means that the owner is closing its socket; probe it again later.
       finish(isStale ? 'silent' : code === 'ECONNRESET' ? 'wanted' : 'held');
     });
   });

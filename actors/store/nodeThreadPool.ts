@@ -8,7 +8,7 @@
  */
 import { randomFill } from 'node:crypto';
 
-/** Interval between probes, and the time after which a probe counts as waiting, in ms. */
+/** Interval between probes, in ms. A probe that takes this long is waiting for a thread. */
 const probeIntervalMs = 40;
 const threadCount = Number(process.env['UV_THREADPOOL_SIZE']) || 4;
 const probeBytes = new Uint8Array(1);

@@ -1,6 +1,6 @@
 /** Sector arithmetic. A disk writes a sector atomically, and unwritten sectors read as zeros. */
 
-/** Assumed sector size. Disks with larger sectors also satisfy the assumptions for this size. */
+/** The assumed sector size. The assumptions also hold on disks with larger sectors. */
 export const sectorBytes = 512;
 
 /** Returns the end offset of the sector that contains the byte at `offset`. */

@@ -1,21 +1,22 @@
 /**
- * Aligns the time with which this server would stamp entries to the cluster's time, in case the
+ * Aligns the clock with which this server timestamps entries to the cluster's time, in case the
  * machine's clock was already wrong at startup.
  *
- * Once a freshly stamped entry arrives from the leader, log time is authoritative, so the next
- * leader continues from it. Until then the server uses the median of the known clocks that are not
- * behind the log. Of two middle values it picks the earlier, since expiring late does less harm
- * than expiring early.
+ * Once an entry with a recent timestamp arrives from the leader, log time is authoritative, so the
+ * next leader continues from it. Until then the server uses the median of its own and its peers'
+ * clocks, ignoring those that are behind log time. Of two middle values it picks the earlier, since
+ * expiring late does less harm than expiring early.
  */
 import type { Entry, ServerId } from '../../machines/entry.js';
 import type { AppendEntriesRequest } from '../../machines/messages.js';
 import { jumpMinMs, type SteadyClock } from './steadyClock.js';
 
 /**
- * Maximum assumed delivery delay of an entry, in ms. A smaller lead does not set the clock back.
+ * Maximum assumed delivery delay of an entry, in ms. The clock is not set back if it is ahead of
+ * the entry's timestamp by less than this.
  */
 const entryDelayMsMax = 60_000;
-/** Maximum assumed delay of the time in a handshake, in ms. */
+/** Maximum assumed age of the time that a peer sends in its handshake, in ms. */
 const handshakeDelayMsMax = 5_000;
 
 export class ClusterTime {
@@ -28,8 +29,8 @@ export class ClusterTime {
   #isSkewed = false;
 
   /**
-   * `lastStampMs` returns the timestamp of the last log entry. `onSkew` is called with the lead of
-   * the machine's clock over cluster time when that skew becomes large.
+   * `lastStampMs` returns the timestamp of the last log entry. `onSkew` is called when the
+   * machine's clock starts to differ widely from cluster time, with how far ahead it is.
    */
   constructor(clock: SteadyClock, lastStampMs: () => number, onSkew: (aheadMs: number) => void) {
     this.#clock = clock;

@@ -4,8 +4,8 @@
  *
  * The result is the lower of two estimates, since each alone can be too high:
  *
- * - The run queue, divided by this process's processors. In a container the run queue is the whole
- *   host's, whose tasks may all run on other processors.
+ * - The run queue's length, divided by the processors that this process may use. A container sees
+ *   the whole host's run queue, although those tasks may all run on other processors.
  * - This thread's time in the run queue, relative to its time on a processor. A thread that shares
  *   a processor with n others waits n times as long as it runs, but a mostly idle thread exceeds
  *   that ratio with a single wait.

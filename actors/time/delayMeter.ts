@@ -2,9 +2,9 @@
  * Measures local slowness for the statechart, which has no clock: write latency, timer lateness and
  * CPU contention. Reports only significant changes, so a fast server gets no reports.
  *
- * Contention is measured separately because a mostly idle process is hardly late even on a busy
- * machine. Without it, a follower would not notice that a leader with megabytes to copy is starved
- * of CPU, and would start an election.
+ * Contention is measured separately because the timers of a mostly idle process fire almost on
+ * time, even on a busy machine. Without this measurement, a follower would not notice that a leader
+ * with megabytes to copy is starved of CPU, and would start an election.
  */
 import { minOf } from '../../machines/arrays.js';
 
@@ -16,9 +16,9 @@ export interface MeasuredDelays {
 
 /** Delays below this count as zero, in ms; any disk and any process has them occasionally. */
 const negligibleMs = 10;
-/** A peak takes effect at once, and decays by this fraction with each later sample. */
+/** A new peak counts in full at once, and then decays by this fraction with each sample. */
 const decayRate = 1 / 8;
-/** Cap on a single pause, in ms. One long pause says little about the next. */
+/** Longer pauses count as this long, in ms: one long pause does not predict another. */
 const pauseMsMax = 400;
 /** Runnable tasks per processor that are normal when servers and clients share a machine. */
 const normalCpuLoad = 3;

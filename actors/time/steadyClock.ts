@@ -5,17 +5,17 @@
  */
 import type { Clock } from './clock.js';
 
-/** Differences up to this size, such as NTP corrections, are followed at once; in ms. */
+/** A difference from the wall clock of up to this many ms (as from NTP) is adopted at once. */
 const stepMsMax = 20;
 /** A difference above this size is reported as a jump; in ms. */
 export const jumpMinMs = 1_000;
-/** Rate at which larger differences are corrected: half an hour takes ten hours. */
+/** Rate at which larger differences are corrected: a 30-minute difference takes ten hours. */
 const slewRate = 0.05;
-/** Cap on the interval between two readings that counts towards slewing, in ms. */
+/** At most this much of the time between two readings counts towards the correction, in ms. */
 const slewIntervalMsMax = 1_000;
 
 export interface SteadyClock extends Clock {
-  /** Lead of the underlying wall clock over this clock, in ms. */
+  /** How far the underlying wall clock is ahead of this clock, in ms. */
   readonly aheadMs: number;
   /**
    * Sets this clock to `wallMs`, a more trustworthy time from the cluster. Does nothing if the
@@ -25,8 +25,9 @@ export interface SteadyClock extends Clock {
 }
 
 /**
- * Wraps `clock` so that its wall time is slewed. Calls `onJump` once per jump, with its size in ms.
- * A jump above `jumpMaxMs` is treated as a wrongly set date, and is not followed at all.
+ * Wraps `clock` so that its wall time is corrected gradually instead of jumping. Calls `onJump`
+ * once per jump, with its size in ms. A jump above `jumpMaxMs` is treated as a wrongly set date,
+ * and is not followed at all.
  */
 export function steadyClock(
   clock: Clock,

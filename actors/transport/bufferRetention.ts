@@ -7,7 +7,7 @@
  * per frame would cost more than decoding it (1.2 µs against 0.4 µs).
  */
 
-/** A frame may pin at most this multiple of its own size. */
+/** A frame is copied if it would keep alive a buffer more than this many times its size. */
 const pinnedRatioMax = 4;
 
 const slabBytes = 16 * 1024;

@@ -68,7 +68,10 @@ export function encodeForwardRequest(
   if (includesPayload) writer.bytes(request.bytes);
 }
 
-/** Whether the request may stay pending for long, so that a view of it would pin its chunk. */
+/**
+ * Whether the request may stay pending for long. A view of such a request would keep its whole
+ * socket buffer alive.
+ */
 export function isLongLivedRequest(body: Uint8Array): boolean {
   return body[1] === requestCodes.watch || body[1] === requestCodes.members;
 }

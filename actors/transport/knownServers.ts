@@ -1,10 +1,10 @@
 /**
- * The peers that a server admits and dials: first the servers that it was started with, later those
- * in its log, and also unknown servers that have a newer configuration.
+ * The peers that a server admits and dials. At first these are the servers that it was started
+ * with, and later those in its log. Unknown servers count too if they have a newer configuration.
  *
  * A server that was down while all others were replaced knows none of them, and could never catch
- * up if it admitted only known peers. Each hello therefore carries the sender's configuration index
- * and address, and the newer configuration wins (§6).
+ * up if it admitted only known peers. Each hello (the first handshake frame) therefore carries the
+ * sender's configuration index and address, and the newer configuration wins (§6).
  */
 import type { ServerId } from '../../machines/entry.js';
 import { quoted } from '../oneLine.js';
@@ -139,7 +139,7 @@ export class KnownServers {
     return true;
   }
 
-  /** Combines a reply, which carries no address, with what the peer's last hello stated. */
+  /** Combines a handshake reply, which has no address, with the peer's last hello. */
   infoFromReply(id: ServerId, reply: Pick<PeerInfo, 'storeId' | 'featureLevel'>): PeerInfo {
     const { storeId, featureLevel } = reply;
     const { address = '', configurationIndex = 0 } = this.#peerInfo.get(id) ?? {};

@@ -34,7 +34,7 @@ export class PeerErrorReporter {
     this.#report(peer, reason);
   }
 
-  /** Clears the history of a peer that works again, so that its next error is reported. */
+  /** Clears a peer's history once it is reachable again, so that its next error is reported. */
   forget(peer: string): void {
     this.#reported.delete(peer);
   }

@@ -60,7 +60,7 @@ export class ServerAddresses {
 
   /** Stores the member addresses that the server at `from` advertised. */
   setAdvertised(addresses: readonly Address[], from: Address): void {
-    // A leaving server no longer lists itself, but appeared in the previous list.
+    // A leaving server no longer lists itself, so also look for it in the previous list.
     const wasVerified = this.#isAdvertisedVerified && includesAddress(this.#advertised, from);
     this.#isAdvertisedVerified = wasVerified || includesAddress(addresses, from);
     this.#advertised = rotated(addresses, this.#rotation);

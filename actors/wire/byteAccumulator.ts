@@ -11,7 +11,7 @@ import { ByteWriter } from './bytes.js';
 const retainedChunkBytesMin = 4096;
 /** Below this total size, joining at the end is fast enough. */
 const preallocateBytesMin = 1024 * 1024;
-/** The final buffer is allocated only if it is at most this many times the bytes received. */
+/** The final buffer is allocated early only if it is at most this many times the bytes received. */
 const preallocateRatioMax = 8;
 
 export class ByteAccumulator {

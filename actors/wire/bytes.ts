@@ -8,8 +8,9 @@ const twoTo21 = 2 ** 21;
 /** Length from which `set` is faster than a copy loop. */
 const bulkCopyBytesMin = 16;
 /**
- * A buffer above this size shrinks after `smallUsesMax` consecutive small uses. One large write
- * then does not pin memory forever, and repeated large writes avoid slow fresh allocations.
+ * A buffer above this size shrinks after `smallUsesMax` consecutive small uses. A single large
+ * write thus does not hold memory forever, while repeated large writes still reuse the buffer
+ * instead of slowly allocating a new one.
  */
 const keepBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
@@ -172,7 +173,7 @@ export class ByteReader {
     const high = loadU32(this.#bytes, start + 4);
     if (high >= twoTo21) throw new RangeError(`byte ${start}: a number above 2^53 - 1`);
     const low = loadU32(this.#bytes, start);
-    // Float arithmetic would make V8 box even small values as heap numbers.
+    // Avoid float arithmetic if possible: V8 would box even small results as heap numbers.
     return high === 0 ? low : high * twoTo32 + low;
   }
 

@@ -81,7 +81,10 @@ export class FragmentAssembler {
 
 /** Size of a forwarded request without its command. */
 const requestHeaderBytes = 42;
-/** Offsets in a forwarded request of the session id and, if that is 0, of the command length. */
+/**
+ * Offsets in a forwarded request: of the session id, and of the command length, which is present
+ * only if the session id is 0.
+ */
 const sessionOffset = 18;
 const commandLengthOffset = 34;
 

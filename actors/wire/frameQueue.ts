@@ -25,7 +25,7 @@ interface QueueItem {
 /** A FIFO queue of outgoing frames. Each frame carries a numeric tag chosen by the caller. */
 export class FrameQueue {
   readonly #items: QueueItem[] = [];
-  /** Bytes of the first item, a long message, that have already been dequeued. */
+  /** If the first item is a long message, the number of its bytes already dequeued. */
   #dequeuedBytes = 0;
   #bytes = 0;
   /** Small frames that follow all queued items. */

@@ -33,7 +33,10 @@ export const typeCodes: Readonly<Record<MessageType, number>> = {
   TimeoutNowRequest: 9,
 };
 
-/** Size of an AppendEntriesRequest with one empty entry. Only snapshot chunks can be as long. */
+/**
+ * Size of an AppendEntriesRequest with one empty entry. Among messages without entries, only
+ * snapshot chunks can reach this size.
+ */
 export const entryMessageBytesMin = 1 + 1 + 4 + 6 * 8 + 4 + entryHeaderBytes;
 
 /** Whether `body` is long enough to contain an entry. */

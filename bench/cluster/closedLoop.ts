@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { percentile } from '../percentile.js';
 import type { OperationKind } from './workload.js';
 
-/** Creates loads in one system's protocol. */
+/** Creates {@link Load}s that speak the protocol of one benchmarked system. */
 export interface LoadGenerator {
   /** Connects to a server. The load will keep `outstanding` operations in flight. */
   open(port: number, kind: OperationKind, outstanding: number): Promise<Load>;

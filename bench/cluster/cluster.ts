@@ -93,7 +93,10 @@ async function compareContenders(
   }
 }
 
-/** Starts a contender, checks durability and writes every key. Returns idle MB per server. */
+/**
+ * Starts a system, checks its durability and writes every key. Returns the memory use of an idle
+ * server, in MB.
+ */
 async function prepareContender(contender: Contender, folder: string, print: Print) {
   await contender.cluster.startAll({ bootstrap: true });
   const { pids } = contender.cluster;
@@ -134,7 +137,7 @@ const majority = 2;
 const tracedWriteCount = 200;
 /** Duration of writing before the servers are killed. */
 const killDelayMs = 1000;
-/** Bounds the writes in case the kill is delayed. */
+/** Maximum number of writes, in case killing the servers is delayed. */
 const writesBeforeKillMax = 10_000;
 
 /**

@@ -63,7 +63,7 @@ function connectionPreface(): Uint8Array {
   ]);
 }
 
-/** Encodes the headers of a connection's first call, adding four to the HPACK dynamic table. */
+/** Encodes the headers of a connection's first call. Four of them enter the HPACK dynamic table. */
 export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   return concatenate([
     methodPost,
@@ -148,7 +148,7 @@ export interface GrpcOperation {
   readonly name: string;
   readonly method: 'Put' | 'Range' | 'Txn';
   encode(key: string): Uint8Array;
-  /** A shorter response does not contain the requested data. */
+  /** Minimum response size. A shorter response cannot contain the requested data. */
   readonly responseBytesMin: number;
 }
 
@@ -187,7 +187,10 @@ export function openGrpcLoad(
 const receiveWindowBytes = 2 ** 30;
 /** The initial send window (RFC 9113, section 6.9.2). */
 const sendWindowBytes = 65_535;
-/** Size of the per-call ring buffers: an upper bound on the span of calls in flight. */
+/**
+ * Slots in the ring buffers that track calls. The oldest and the newest call in flight must be
+ * fewer than this many calls apart.
+ */
 const callsMax = 2 ** 16;
 const openingStreamId = 1;
 const headerBlockBytes = repeatedHeaderBlock().length;
@@ -256,7 +259,10 @@ class GrpcProtocol implements LoadProtocol {
     if (length >= this.#operation.responseBytesMin) this.#hasMessage[slotOf(streamId)] = 1;
   }
 
-  /** A failed call has no message. Its status is in compressed headers, which are not decoded. */
+  /**
+   * Detects a failed call by its missing message, because the status is in compressed headers,
+   * which are not decoded.
+   */
   #onStreamEnd(streamId: number, onResponse: (beganMs: number) => void): void {
     if (streamId === openingStreamId) return;
     const slot = slotOf(streamId);

@@ -1,6 +1,6 @@
 /**
- * The write queue of the WAL: encodes records into batches that each fit in a segment. The buffer
- * of a written batch is reused.
+ * The write queue of the WAL: encodes records into batches that each fit in a segment. Once a batch
+ * has been written, its buffer is reused.
  */
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { LogBase } from '../../../machines/log.js';
@@ -27,7 +27,7 @@ export interface Batch {
   recordCount: number;
   /** Number of the last write that this batch completes; 0 if it completes none. */
   lastWriteNumber: number;
-  /** Highest entry or base index in the batch; 0 if there is none. */
+  /** Highest index of an entry or a log reset in the batch; 0 if there is none. */
   indexMax: number;
   /** Log state before this batch. Written as the checkpoint if the batch starts a segment. */
   readonly stateBefore: Checkpoint;
@@ -58,7 +58,7 @@ function emptyBatch(): Batch {
 
 export class WalBatches {
   readonly #group: number;
-  /** Limits of a batch: bytes including its checkpoint, and records excluding it. */
+  /** A batch's size limit includes its checkpoint; its record limit does not. */
   readonly #bytesMax: number;
   readonly #recordsMax: number;
   /** Log state after all records, including the queued ones. */
@@ -136,7 +136,7 @@ export class WalBatches {
     if (index > this.#commitIndex) this.#commitIndex = index;
   }
 
-  /** Forces another batch if the commit index is ahead of the persisted one. */
+  /** Forces a batch to be written if the latest commit index has not been persisted yet. */
   flushCommitIndex(): void {
     const { currentTerm, votedFor, lastIndex, commitIndex = 0 } = this.state;
     // Repeating the current vote is a harmless way to make the batch non-empty.
@@ -183,7 +183,7 @@ export class WalBatches {
     this.#queue = [emptyBatch()];
   }
 
-  /** Returns the batch for one more record of up to `length` bytes, and counts the record. */
+  /** Returns a batch with space for a record of up to `length` bytes, and counts that record. */
   #batchForRecord(length: number): Batch {
     let batch = this.#queue.at(-1)!;
     if (!isEmpty(batch) && this.#isFull(batch, length)) {

@@ -29,7 +29,7 @@ import { createSegment, type Segment, writeDurably } from './walSegments.js';
 
 export interface WalBootstrapOptions {
   readonly disk: Disk;
-  /** The store's queue. The first batch is encoded in an empty copy of it. */
+  /** The store's write queue. It is not changed: the first batch is encoded in an empty copy. */
   readonly batches: WalBatches;
   readonly segmentBytes: number;
   readonly identity: Identity;
@@ -44,7 +44,7 @@ export interface BootstrappedLog {
   readonly state: Checkpoint;
 }
 
-/** The bootstrap is always a single batch, whatever its size. */
+/** No limits apply, because the bootstrap data is always one batch, whatever its size. */
 const noLimits: WalLimits = {
   segmentBytes: Number.POSITIVE_INFINITY,
   segmentRecordsMax: Number.POSITIVE_INFINITY,

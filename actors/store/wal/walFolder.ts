@@ -120,7 +120,7 @@ function parseFolder(
 export function recoveredFrom({ identity, log, newestSnapshot: newest }: WalFolder): Recovered {
   const { replay, reconciled } = log;
   const { base, entries } = reconciled;
-  // A snapshot can become durable before its term does. No vote was sent in that term then.
+  // A snapshot can become durable before its term does. If so, no vote was sent in that term.
   const isSnapshotTermNewer = newest !== undefined && newest.term > replay.currentTerm;
   return {
     identity,

@@ -1,10 +1,10 @@
 /**
  * Size and record limits of a WAL segment.
  *
- * The minimum size fits the header and one batch with the longest vote and a checkpoint for a dozen
- * servers with ids of ordinary length. A spare segment therefore keeps term and vote writable on a
- * full disk. To get smaller segments, use the record limit: that is slow, but exercises segment
- * rotation constantly.
+ * The smallest allowed segment holds its header and one batch. That batch has space for the longest
+ * vote, and for a checkpoint of a dozen servers with ids of ordinary length. A spare segment
+ * therefore keeps term and vote writable on a full disk. To get smaller segments, use the record
+ * limit: that is slow, but exercises segment rotation constantly.
  */
 
 /** Capacity of a segment. */
@@ -16,7 +16,7 @@ export interface WalLimits {
 }
 
 const segmentBytesMin = 2048;
-/** Each segment is read into a single buffer, and offsets are stored as 32 bits. */
+/** Maximum segment size: a segment is read into one buffer, and offsets are stored as 32 bits. */
 const segmentBytesMax = 2 ** 31;
 const segmentBytesDefault = 16 * 1024 * 1024;
 

@@ -3,9 +3,10 @@
  * are chained by checksum.
  *
  * Copy-on-write file systems (btrfs, ZFS, bcachefs, APFS) can run out of space even in a
- * preallocated file. The batch then waits and is rewritten in full: a sync error is reported only
- * once, so a second sync alone would claim lost data as durable. The rewritten bytes are identical,
- * so a crash still leaves at most one torn batch.
+ * preallocated file. The batch then waits for space and is rewritten in full. Just repeating the
+ * sync would be unsafe: a sync error is reported only once, so the second sync would succeed
+ * although the data was lost. The rewritten bytes are identical, so a crash still leaves at most
+ * one torn batch.
  */
 import { type Disk, type DiskFile, isOutOfSpace } from '../disk.js';
 import type { Identity } from '../logStore.js';
@@ -100,7 +101,7 @@ export class WalLog {
     return this.#retryWrite !== undefined;
   }
 
-  /** Retries the stalled batch or the creation of the spare, and notifies the listener. */
+  /** Retries the stalled batch or the creation of the spare segment, and notifies the listener. */
   checkSpace(): void {
     const retryWrite = this.#retryWrite;
     this.#retryWrite = undefined;

@@ -19,7 +19,10 @@ import { entryHeaderBytes, writeEntry } from '../../wire/entryFormat.js';
 
 /** Record kind codes. Codes are never reused, and zero is invalid. */
 export const recordKinds = { vote: 1, entry: 2, knownStore: 3, base: 4, checkpoint: 5 } as const;
-/** Size bound for all records but entries and checkpoints. Ids have 64 characters or 200 bytes. */
+/**
+ * Maximum size of any record other than an entry or a checkpoint. An id is at most 64 characters or
+ * 200 bytes long.
+ */
 export const smallRecordBytesMax = 512;
 /** Size of the kind and group fields. */
 const recordHeaderBytes = 5;
@@ -40,8 +43,8 @@ export interface Checkpoint {
 }
 
 /**
- * The commit index is stored as a known store under this invalid server id, so that the first
- * release can still read the log and ignores it.
+ * An invalid server id, under which the commit index is stored in a `knownStore` record. The first
+ * release can thus still read the log, and ignores the record.
  */
 export const commitIndexId = '';
 /** Size of a commit index record; also an upper bound for its size inside a checkpoint. */

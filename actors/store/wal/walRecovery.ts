@@ -53,7 +53,7 @@ export interface UsedSegment {
   readonly number: number;
   /** Number of records, excluding the checkpoint. */
   readonly recordCount: number;
-  /** Highest entry or base index ever written to the segment. */
+  /** Highest index of an entry or a log reset ever written to the segment. */
   readonly indexMax: number;
 }
 
@@ -66,7 +66,7 @@ export interface RecoveredLog {
   /** Start offset of the last batch. */
   readonly lastBatchStart: number;
   readonly tornRange: TornRange | undefined;
-  /** The preallocated segment after the last batch, if any. `hasHeader` if its header is intact. */
+  /** The preallocated segment after the last batch, if any, and whether its header is intact. */
   readonly spare: { readonly number: number; readonly hasHeader: boolean } | undefined;
 }
 
@@ -271,7 +271,7 @@ class Recovery {
     if (laterOffset !== undefined) this.#throwNotTorn(number, laterOffset);
   }
 
-  /** Throws because later data follows the apparently torn batch, which means corruption. */
+  /** Reports corruption: the batch looks torn, but cannot be, because more data follows it. */
   #throwNotTorn(segment: number, laterOffset: number): never {
     const { segment: tornSegment, from } = this.#tornRange!;
     this.#throwDamaged(

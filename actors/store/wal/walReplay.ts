@@ -21,7 +21,7 @@ export class WalReplay {
   readonly knownStores = new Map<ServerId, string>();
   /** The highest persisted commit index; 0 if there is none. */
   commitIndex = 0;
-  /** Counted since the last {@link takeSegmentStats}. */
+  /** Number of records since the last {@link takeSegmentStats}. */
   #recordCount = 0;
   #indexMax = 0;
   /** The last entry according to the initial checkpoint. Entries up to it may be missing. */
@@ -154,7 +154,7 @@ function readVotedFor(reader: ByteReader): ServerId | undefined {
 }
 
 export interface ReconciledLog {
-  /** The entry just before `entries`, at or before the end of the snapshot. */
+  /** The entry just before `entries`. Its index is at most the snapshot's. */
   readonly base: LogBase;
   readonly entries: readonly Entry[];
   /** Whether the log on disk does not reach or match the snapshot, and must be reset to `base`. */
@@ -175,7 +175,7 @@ export function reconcileWithSnapshot(
   if (baseIndex > (snapshot?.index ?? 0)) return undefined;
   if (snapshot === undefined) return { base: base ?? logStart, entries, needsReset: false };
   const term = replay.termAt(snapshot.index);
-  // The snapshot ends before the known entries, so compaction relied on a newer, lost snapshot.
+  // The snapshot ends before the first known entry, so a newer snapshot must have been lost.
   if (term === undefined && snapshot.index < replay.lastIndex) return undefined;
   if (term !== snapshot.term) return { base: snapshot, entries: [], needsReset: true };
   if (base !== undefined) return { base, entries, needsReset: false };

@@ -21,13 +21,13 @@ export interface Segment {
   readonly capacity: number;
   /** Number of records, excluding the checkpoint. */
   recordCount: number;
-  /** Highest entry or base index ever written to the segment; 0 if there is none. */
+  /** Highest index of an entry or a log reset ever written to the segment; 0 if there is none. */
   indexMax: number;
 }
 
 /** Notifications from the segments to the store. */
 export interface SegmentListener {
-  /** Reports whether there is space for a spare. `wasRequested` if `checkSpace` asked for it. */
+  /** Reports whether a spare segment fits on disk. `wasRequested` is true after `checkSpace`. */
   spaceChecked(hasSpace: boolean, wasRequested: boolean): void;
   /** Creating the spare failed for a reason other than lack of space. */
   failed(error: Error): void;
@@ -46,7 +46,10 @@ export interface WalSegmentsOptions {
 
 type SegmentCallback = (error: Error | undefined, segment: Segment | undefined) => void;
 
-/** Preallocation is throttled only while it leads the current segment's offset by this factor. */
+/**
+ * Preallocation of the spare is throttled only while its allocated size exceeds the current
+ * segment's write offset by this factor.
+ */
 const spareLeadFactor = 1.5;
 
 export class WalSegments {
@@ -58,7 +61,9 @@ export class WalSegments {
   /** Whether the current segment has a durable batch. False only just after a rotation. */
   #hasDurableBatch = true;
   #isCreatingSpare = false;
-  /** Whether an operation is blocked on the spare, which disables throttling. */
+  /**
+   * Whether an operation is waiting for the spare, in which case preallocation is not throttled.
+   */
   #isSpareAwaited = false;
   /** Whether creating the spare failed for lack of space. Only `retry` makes another attempt. */
   #isOutOfSpace = false;
@@ -78,7 +83,7 @@ export class WalSegments {
 
   /** Whether the batch can be written now, to the current segment or the spare. */
   canAccept(batch: Batch): boolean {
-    // A commit index record may be added when the batch is dequeued.
+    // Leave space for a commit index record, which may be added when the batch is dequeued.
     return this.#fits(batch, commitRecordBytes) || this.#spare !== undefined;
   }
 
@@ -108,7 +113,7 @@ export class WalSegments {
 
   /**
    * Starts creating the spare, unless one exists or the disk is known to be full. Waits until the
-   * current segment has a durable batch, because recovery infers that from the spare's existence.
+   * current segment has a durable batch: recovery assumes that it has one whenever a spare exists.
    */
   prepareSpare(): void {
     if (

@@ -13,7 +13,7 @@ export function snapshotFileName({ index, term, stampMs }: LogBase, group = 0): 
   return `snapshot-${group}-${String(index).padStart(16, '0')}-${term}-${stampMs}.snap`;
 }
 
-/** Returns the temporary name of a snapshot. `sequence` keeps concurrent writers apart. */
+/** Returns the temporary name of a snapshot. `sequence` makes it unique to one writer. */
 export function snapshotPartName(base: LogBase, sequence: number, group = 0): string {
   return snapshotFileName(base, group).replace(/snap$/, `${sequence}.part`);
 }

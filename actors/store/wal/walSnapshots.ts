@@ -5,7 +5,7 @@ import type { Disk, Done, GrowingFile, ReadableFile } from '../disk.js';
 import type { SnapshotReader, SnapshotWriter } from '../logStore.js';
 import { isNewerSnapshot, snapshotFileName, snapshotPartName } from './walSnapshotName.js';
 
-/** A reader, writer or pending open that must be ended when the store closes. */
+/** A reader, a writer or an unfinished `open` call, which must be ended when the store closes. */
 interface OpenHandle {
   end(done: () => void): void;
 }
@@ -105,7 +105,7 @@ export class SnapshotFiles {
     });
   }
 
-  /** Registers a pending open. `close` waits until the returned function is called. */
+  /** Registers an unfinished file open. `close` waits until the returned function is called. */
   #beginPendingOpen(): () => void {
     let onEnded = (): void => {};
     const handle: OpenHandle = {

@@ -47,10 +47,10 @@ class WalStore implements LogStore {
   #releaseLock: Release | undefined;
   /** Undefined until the folder is opened or bootstrapped, and after `close`. */
   #log: WalLog | undefined;
-  /** Whether `open` found the folder empty, so that a bootstrap cannot destroy data. */
+  /** Whether `open` found the folder empty. Only then is a bootstrap sure to destroy no data. */
   #isEmpty = false;
   #batches: WalBatches;
-  /** Whether `open`, `found`, a batch write or `close` is in flight. */
+  /** Whether `open`, `found` (bootstrap), a batch write or `close` is in flight. */
   #isBusy = false;
 
   #listener: StoreListener | undefined;
@@ -219,7 +219,7 @@ class WalStore implements LogStore {
       snapshots,
     );
     const recovered = recoveredFrom(folder);
-    // If the snapshot overrides the term or the log on disk, write that first.
+    // If the snapshot supersedes the term or the log on disk, queue those corrections first.
     if (recovered.currentTerm !== currentTerm)
       this.#batches.addVote(recovered.currentTerm, undefined);
     if (reconciled.needsReset) this.#batches.addBase(reconciled.base);
@@ -307,8 +307,8 @@ class WalStore implements LogStore {
   /** Completes a requested `close` once no work is left. */
   #closeIfIdle(): void {
     if (!this.#isClosed || (this.#isBusy && this.#log?.isWaitingForSpace !== true)) return;
-    // Wait for batches that only need the spare being created. Batches that are waiting for free
-    // space are dropped; they were never acknowledged.
+    // Wait for batches that can be written once the spare is ready. Batches that are waiting for
+    // free space are dropped; they were never acknowledged.
     if (this.#batches.next !== undefined && this.#log?.segments.isCreatingSpare) return;
     const log = this.#log;
     this.#log = undefined;

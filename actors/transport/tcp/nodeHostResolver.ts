@@ -27,7 +27,7 @@ export interface NameServices {
   probe(host: string, done: () => void): void;
 }
 
-/** A lookup that takes longer than this is late, in ms. */
+/** A lookup counts as late after this many ms. */
 export const lateMs = 200;
 
 interface Name {
@@ -110,7 +110,8 @@ const systemServices: NameServices = {
     dns.lookup(host, { all: true, hints }, (error, addresses) => done(error ?? addresses));
   },
   probe(host, done) {
-    // The response is not used, because this resolver ignores the hosts file and search domains.
+    // Only the timing matters. The result may be wrong, because this resolver ignores the hosts
+    // file and search domains.
     const resolver = new dns.promises.Resolver();
     const timer = setTimeout(() => resolver.cancel(), lateMs);
     const finish = (): void => {

@@ -53,9 +53,7 @@ export interface TcpClientOptions {
    * done*, for example because it knows no leader. Default: 1,000.
    */
   readonly stayMs?: number;
-  /**
-   * Timeout after which a server that responds to no pending request is dropped. Default: 10,000.
-   */
+  /** Timeout for dropping a server that answers none of its pending requests. Default: 10,000. */
   readonly silenceMs?: number;
   /** Limit on unsent bytes. Beyond it, requests get *not done*. Default: 16 MiB. */
   readonly queueBytesMax?: number;
@@ -116,7 +114,9 @@ class TcpClient implements TcpClientPort {
   #queuedBytes = 0;
   #queuedWatches = 0;
   #stream: TcpForwardStream | undefined;
-  /** Streams to abandoned servers that still have pending requests, with their timeouts. */
+  /**
+   * Streams to servers that the client has left while requests were pending, and their timeouts.
+   */
   readonly #drainingStreams = new Map<TcpForwardStream, NodeJS.Timeout>();
   readonly #stayMs: number;
   #lastSwitchMs = Number.NEGATIVE_INFINITY;
@@ -276,7 +276,9 @@ class TcpClient implements TcpClientPort {
     this.#retryTimer = setTimeout(() => this.#dial(), waitMs);
   }
 
-  /** Closes a silent connection. A machine that loses power does not close its sockets. */
+  /**
+   * Closes the connection if the server is silent: a machine that loses power closes no sockets.
+   */
   #checkSilence(): void {
     this.#silenceTimer = undefined;
     const stream = this.#stream;

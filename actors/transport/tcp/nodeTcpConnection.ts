@@ -37,7 +37,7 @@ export interface ConnectionHandler {
 /** Idle time before TCP keepalive probes start, in ms. */
 const keepAliveMs = 10_000;
 
-/** Above this many bytes in the socket, frames are queued here, where they can be overtaken. */
+/** Once the socket buffers this many bytes, frames wait in a queue that urgent ones can skip. */
 const socketBytesMax = 512 * 1024;
 /** Limit on queued bytes written per event-loop tick, so that other connections get served. */
 const tickBytesMax = 512 * 1024;
@@ -216,8 +216,8 @@ export class TcpConnection {
     const writer = this.#writer;
     if (writer.length > 0 && socket.writableLength <= socketBytesMax) {
       socket.write(writer.finish());
-      // The buffer is not copied, which would cost a third more. It can be reused only if the
-      // kernel accepted all of it; otherwise the socket still refers to it.
+      // The buffer is passed without a copy, since copying would add a third to the cost. It can be
+      // reused only if the kernel accepted all of it; otherwise the socket still refers to it.
       if (socket.writableLength === 0) writer.reset();
       else this.#writer = new ByteWriter();
     }
@@ -231,7 +231,7 @@ export class TcpConnection {
     const [socket, queue] = [this.#socket, this.#queue];
     const bytesMin = queue.bytes - bytesMax;
     while (!queue.isEmpty && queue.bytes > bytesMin && socket.writableLength <= socketBytesMax) {
-      // Cork, so that the peer is not woken for a frame header alone.
+      // Batch the writes, so that the peer is not woken up for just a frame header.
       socket.cork();
       for (const bytes of queue.shift()) socket.write(bytes);
       socket.uncork();

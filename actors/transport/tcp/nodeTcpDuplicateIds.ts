@@ -4,7 +4,7 @@
  */
 import type { ServerId } from '../../../machines/entry.js';
 
-/** Replacements within `windowMs` that indicate a duplicate. A flaky network causes fewer. */
+/** This many replacements within `windowMs` indicate a duplicate. A flaky network causes fewer. */
 const replacementsMax = 4;
 const windowMs = 30_000;
 

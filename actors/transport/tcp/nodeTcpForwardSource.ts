@@ -34,7 +34,7 @@ export class TcpForwardSource implements ConnectionHandler {
   readonly #pendingRequests: PendingCount = { count: 0, bytes: 0 };
   /** Watches are counted separately, so that long polls do not block other requests. */
   readonly #pendingWatches: PendingCount = { count: 0, bytes: 0 };
-  /** By pending request, the callback to run if the connection ends first. */
+  /** For each pending request, the callback to run if the connection ends before its response. */
   readonly #disconnectCallbacks = new Map<TcpForwarded, () => void>();
   /** Work that waits until the peer has read the earlier responses. */
   #awaitingCapacity: (() => void)[] = [];
@@ -102,8 +102,8 @@ export class TcpForwardSource implements ConnectionHandler {
   }
 
   /**
-   * Sends a response, once the send buffer has capacity. A watch result is not queued but replaced
-   * by *overloaded*: the client can repeat the watch without missing anything.
+   * Sends a response once the send buffer has capacity. A watch does not wait for capacity, and
+   * gets *overloaded* instead: the client can repeat the watch without missing anything.
    */
   respond(forwarded: TcpForwarded, response: ForwardAnswer): void {
     if (forwarded.kind === 'watch') {

@@ -97,7 +97,7 @@ export class TcpForwardStream implements ForwardStream {
     return this.#watchCount;
   }
 
-  /** A background request may stay pending forever, and does not count as pending. */
+  /** A background request may stay open forever, and is not included in `pendingCount`. */
   request(
     request: ForwardRequest,
     onResponse: ResponseCallback,

@@ -104,7 +104,7 @@ function awaitDisconnect(timer: NodeJS.Timeout): ConnectionHandler {
   };
 }
 
-/** The callback of `Transport.meet`. */
+/** Receives the result of probing a joining server (`Transport.meet`). */
 export type ProbeCallback = Parameters<NonNullable<Transport['meet']>>[2];
 
 /** Shakes hands with a server that is to be added, and disconnects. Calls back once. */

@@ -14,7 +14,7 @@ import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 
-/** A gap between sends longer than this fraction of `silenceMs` restarts the silence timeout. */
+/** A pause in sending longer than this fraction of `silenceMs` restarts the silence timeout. */
 const sendGapFraction = 0.2;
 
 /** The candidate addresses of a server. After a failed dial, the next one is tried. */
@@ -34,7 +34,7 @@ export class TcpLink {
   #hasReceived = false;
   #retryTimer: NodeJS.Timeout | undefined;
   #backoffMs: number;
-  /** Start of the current run of sends without a message from the server, in ms. */
+  /** Since when messages have been sent continuously without any from the server, in ms. */
   #silentSinceMs: number | undefined;
   #lastSendMs = 0;
 
@@ -154,15 +154,15 @@ export class TcpLink {
   }
 
   /**
-   * Closes the connection and returns true if sends have gone without any message from the server
-   * for `silenceMs`. A cut cable or a power failure closes no socket, and TCP's retransmission
-   * backoff would last for minutes after the server is back.
+   * Closes the connection and returns true if this link has kept sending for `silenceMs` without
+   * any message from the server. A cut cable or a power failure closes no socket, and TCP's
+   * retransmission backoff would last for minutes after the server is back.
    */
   #closeIfSilent(connection: TcpConnection): boolean {
     if (!this.#isEstablished) return false;
     const { silenceMs } = this.#context.limits;
     const nowMs = performance.now();
-    // Some messages get no response, such as ignored vote requests, so only a run of them counts.
+    // Only continuous sending counts: some messages, such as ignored vote requests, get no reply.
     const isContinuous = nowMs - this.#lastSendMs < silenceMs * sendGapFraction;
     if (!isContinuous || this.#silentSinceMs === undefined) this.#silentSinceMs = nowMs;
     this.#lastSendMs = nowMs;
