@@ -1,7 +1,7 @@
 /**
  * Measures the throughput of empty commands on three in-memory servers in one process, with 1, 64,
- * 256 and 1,024 outstanding. openraft publishes the same series (Rust, M1 Max): 33 k, 912 k, 1.81 M
- * and 3.0 M per second.
+ * 256 and 1,024 commands outstanding. openraft publishes the same series (Rust, M1 Max): 33 k, 912
+ * k, 1.81 M and 3.0 M per second.
  */
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import { type Cluster, createCluster } from '../actors/cluster.js';

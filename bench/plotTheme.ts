@@ -14,7 +14,7 @@ export interface PlotTheme {
   readonly recovered: string;
 }
 
-/** The keys become part of the plots' file names. */
+/** The themes by name. The names become part of the plots' file names. */
 export const themes: Readonly<Record<'light' | 'dark', PlotTheme>> = {
   light: {
     background: '#ffffff',

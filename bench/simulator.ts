@@ -13,7 +13,7 @@ import type { Print } from './table.js';
 const rounds = 5;
 const durationMs = 60_000;
 const requestsPerSecond = 20;
-/** On one core. */
+/** The target speed on one core. */
 const targetEventsPerSecond = 100_000;
 
 const sumStateMachine = fromReducer({

@@ -1,7 +1,7 @@
 /** User-facing errors of the CLI: a one-line message and an exit code. */
 import { oneLine } from '../actors/oneLine.js';
 
-/** Longer messages are truncated. The CLI's own messages contain at most a few paths. */
+/** Messages are truncated to this length. The CLI's own fit: they hold at most a few paths. */
 const messageCharsMax = 1000;
 
 interface CliErrorOptions extends ErrorOptions {

@@ -6,7 +6,9 @@ import { createSocket, type Socket } from 'node:dgram';
 import { createServer } from 'node:net';
 
 const host = '127.0.0.1';
-/** Below the ephemeral ports of outgoing connections, which start at 32,768 or higher. */
+/**
+ * The ports to choose from. They lie below the ephemeral ports, which start at 32,768 or higher.
+ */
 const portRange = { first: 10_000, count: 22_000 } as const;
 const attemptsMax = 1_000;
 
@@ -37,8 +39,9 @@ export async function freeBasePort(offsets: readonly number[]): Promise<number> 
 }
 
 /**
- * Uses the UDP port of the same number as a lock: only one process can bind it, it does not block
- * TCP, and it is released on exit. Returns undefined if the port is reserved or in use.
+ * Reserves a TCP port by binding the UDP port of the same number as a lock. Only one process can
+ * bind it, it does not block TCP, and it is released on exit. Returns undefined if the port is
+ * reserved or in use.
  */
 async function reservePort(port: number): Promise<Socket | undefined> {
   const socket = createSocket('udp4').unref();

@@ -66,8 +66,8 @@ function reportError(error: unknown): void {
 }
 
 /**
- * Returns the error as a `CliError`, unless it is a bug in this program. Uncaught errors from a
- * user's module are not.
+ * Returns the error as a `CliError`, or undefined if it is a bug in this program. An uncaught error
+ * from a user's module does not count as such a bug.
  */
 function asCliError(error: unknown): CliError | undefined {
   if (error instanceof CliError) return error;

@@ -8,7 +8,10 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { waitFor } from './polling.js';
 
-/** The CLI's entry point, if this module runs compiled. It skips the launcher's build step. */
+/**
+ * The path of the CLI's entry point, valid only if this module runs from compiled code. Running it
+ * directly skips the launcher's build step.
+ */
 export const compiledMainPath = fileURLToPath(new URL('main.js', import.meta.url));
 
 /** Number of output lines that an error message quotes. */
@@ -35,7 +38,7 @@ export class ManagedProcess {
   spawnError: Error | undefined;
   /** Resolves with {@link exitStatus} once all output has been collected. Never rejects. */
   readonly ended: Promise<number | NodeJS.Signals>;
-  /** For IPC. */
+  /** The underlying child process, exposed for IPC. */
   readonly child: ChildProcess;
   readonly #logPath: string | undefined;
 
@@ -59,7 +62,7 @@ export class ManagedProcess {
       if (child.pid === undefined) this.spawnError = error;
     });
     this.ended = new Promise((resolve) => {
-      // At 'exit', output may still be in the pipes.
+      // Waits for 'close', because at 'exit' output may still be in the pipes.
       child.once('close', (code, signal) => resolve((this.exitStatus = code ?? signal!)));
     });
   }

@@ -61,14 +61,18 @@ export interface ChartTransition {
   readonly targets: readonly string[];
   /** True if no state is exited or entered: no target, or the state itself without `reenter`. */
   readonly isInternal: boolean;
-  /** True if it has no target and no actions, and only keeps the event from ancestor states. */
+  /**
+   * True if it has no target and no actions, so it only stops ancestors from handling the event.
+   */
   readonly isForbidden: boolean;
-  /** True if a state with children is exited and re-entered by a target within it. */
+  /** True if the transition exits and re-enters its own state to reach a target inside it. */
   readonly reenters: boolean;
   readonly description: string | undefined;
   /** The transition's `meta`, as JSON. */
   readonly meta: string | undefined;
-  /** How often it was taken; true if the count is unknown. Absent without coverage data. */
+  /**
+   * How often it was taken, or true if taken an unknown number of times. Absent without coverage.
+   */
   readonly taken?: number | true;
 }
 

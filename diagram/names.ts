@@ -78,7 +78,9 @@ function operandText(part: GuardCondition): string {
 /** The placeholder for a value that is known only at run time. */
 const computedPlaceholder = '(computed)';
 
-/** Names that JavaScript infers for anonymous functions from their property. They mean nothing. */
+/**
+ * Meaningless names that JavaScript gives an anonymous function after the property that holds it.
+ */
 const inferredNames: ReadonlySet<string> = new Set([
   '',
   'guard',

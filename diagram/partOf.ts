@@ -5,8 +5,8 @@ import { suggestName } from './withActive.js';
 
 /**
  * Returns the chart with only the top-level state `name` in full. The other top-level states become
- * final states, and those that it cannot reach are dropped. Throws a RangeError that suggests the
- * nearest name.
+ * final states, or are dropped if no edge leads to them. For an unknown name, throws a RangeError
+ * that suggests the nearest one.
  */
 export function partOf(chart: Chart, name: string): Chart {
   const part = chart.states.find((state) => state.name === name);

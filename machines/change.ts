@@ -31,9 +31,9 @@ export function votersOf(config: Configuration): readonly ServerId[] {
 }
 
 /**
- * Returns the first configuration of a change to the voters `wanted`: learning if it adds servers,
- * joint if it only removes servers, and settled if it only updates addresses. `knownMembers`
- * supplies the current address of every server.
+ * Returns the first configuration of a change whose target voters are `wanted`. Its phase is
+ * *learning* if the change adds servers, *joint* if it only removes servers, and *settled* if it
+ * only updates addresses. `knownMembers` supplies the current address of every server.
  */
 export function changeTo(
   config: Configuration,
@@ -92,7 +92,9 @@ export function singleServerConfiguration(
   });
 }
 
-/** Builds the successor of `config`, retiring every id that is in neither half. */
+/**
+ * Builds the successor of `config`. Ids in neither the new nor the outgoing members are retired.
+ */
 function nextConfiguration(
   config: Configuration,
   members: readonly Member[],

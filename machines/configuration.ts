@@ -18,7 +18,7 @@ export interface Member {
 
 /** The fields of a configuration that record current and past membership changes. */
 export interface ChangeRecord {
-  /** Target voters of the change in progress, so that any leader can finish it; else empty. */
+  /** The target voters of the change in progress, or empty. Stored so any leader can finish it. */
   readonly wanted: readonly ServerId[];
   /**
    * Every id that was ever removed. Ids are never reused, so an old server's votes and
@@ -27,7 +27,10 @@ export interface ChangeRecord {
   readonly retired: readonly ServerId[];
   /** The feature level that every member must support; 1 until the first change. */
   readonly level: number;
-  /** Bootstrap fingerprint (the initial members), for joining servers; empty until a change. */
+  /**
+   * The bootstrap fingerprint, which identifies the initial members. It is stored for joining
+   * servers, and is empty until the first change.
+   */
   readonly founding: string;
 }
 
@@ -37,7 +40,7 @@ export interface Configuration extends ChangeRecord {
   readonly members: readonly Member[];
   /** The old members of a joint configuration; otherwise empty. */
   readonly outgoing: readonly Member[];
-  /** The voter ids of each half, from which quorums are computed. */
+  /** The voter ids that quorums are computed from: one list, or two in a joint configuration. */
   readonly voters: readonly (readonly ServerId[])[];
 }
 
@@ -59,7 +62,7 @@ export function configuration(
 /** The empty configuration of a server that has not been bootstrapped. */
 export const noConfiguration = configuration(0, []);
 
-/** Returns the ids of all voters and learners of both halves, without duplicates. */
+/** Returns the ids of all voters and learners, including outgoing members, without duplicates. */
 export function serversOf(config: Configuration): readonly ServerId[] {
   return [...new Set([...config.members, ...config.outgoing].map((member) => member.id))];
 }

@@ -63,8 +63,8 @@ export interface ConfirmReads {
 }
 
 /**
- * Sends a chunk of the snapshot at `message.base`. The actor reads the bytes at `message.offset`
- * and fills in `bytes` and `isLast`.
+ * Sends a chunk of the snapshot that ends at `message.base`. The actor reads the bytes at
+ * `message.offset` and fills in `bytes` and `isLast`.
  */
 export interface SendChunk {
   readonly type: 'sendChunk';

@@ -32,7 +32,7 @@ export interface Installation {
 
 type Chunk = Pick<InstallSnapshotRequest, 'from' | 'term' | 'base' | 'offset' | 'bytes' | 'isLast'>;
 
-/** Whether to accept a chunk: it is the next one, or the first of a newer snapshot. */
+/** Whether to accept a chunk: true for the next expected one, or the first of a newer snapshot. */
 export function isWanted(installation: Installation | undefined, chunk: Chunk): boolean {
   if (installation === undefined || isNewerSnapshot(installation, chunk)) return chunk.offset === 0;
   if (!isSameSnapshot(installation, chunk)) return false;

@@ -48,7 +48,7 @@ export const leader = raft.createStateConfig({
       { actions: 'startReadRound' }, //                       (§8, thesis §6.4)
     ],
     'timer.heartbeat': [checkQuorum, { actions: 'sendHeartbeats' }],
-    heartbeatOverdue: { actions: 'showLife' }, //             responses are still unread
+    heartbeatOverdue: { actions: 'showLife' }, // after a process pause
     persisted: { guard: 'isOfThisTerm', actions: 'recordOwnMatch' },
     AppendEntriesResponse: [
       updateTerm,

@@ -17,7 +17,7 @@ export interface PendingReads {
 export interface Leadership {
   /** Index of this term's no-op. Commits and reads wait for it to commit (§5.4.2, §8). */
   readonly noOpIndex: number;
-  /** Number of the write that holds the no-op. */
+  /** The sequence number of the disk write that holds the no-op. */
   readonly noOpWrite: number;
   /** The last index durable on the leader's disk: the leader's own `matchIndex`. */
   readonly durableIndex: number;
@@ -30,7 +30,7 @@ export interface Leadership {
   readonly beatMs: number;
   /** Whether the next heartbeat is scheduled early to announce a new commit index. */
   readonly isNoticeDue: boolean;
-  /** The followers whose entries are deferred and batched in `thrifty` mode. */
+  /** Followers that get their entries late and in batches, because of the `thrifty` setting. */
   readonly spared: readonly ServerId[];
   /** The leadership transfer in progress, if any (thesis §3.10). */
   readonly transfer: Transfer | undefined;

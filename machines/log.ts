@@ -17,7 +17,7 @@ const chunkLength = 256;
 export interface LogBase {
   readonly index: number;
   readonly term: number;
-  /** Log time at that entry, ms. */
+  /** The log time of that entry, in ms. */
   readonly stampMs: number;
 }
 

@@ -7,7 +7,10 @@ import type { LogBase } from './log.js';
 
 interface Envelope {
   readonly from: ServerId;
-  /** When the receiver processes it, in ms on its monotonic clock. Set on delivery, not sent. */
+  /**
+   * When the receiver processes the message, in ms on its monotonic clock. Set on delivery; it is
+   * not transmitted.
+   */
   atMs: number;
 }
 
@@ -24,7 +27,7 @@ export interface PreVoteResponse extends Envelope {
   readonly type: 'PreVoteResponse';
   /** The responder's own term. */
   readonly term: number;
-  /** The term in the request. */
+  /** The term of the request that this responds to. */
   readonly forTerm: number;
   readonly voteGranted: boolean;
 }
@@ -34,7 +37,7 @@ export interface RequestVoteRequest extends Envelope {
   readonly term: number;
   readonly lastLogIndex: number;
   readonly lastLogTerm: number;
-  /** The election is a leadership transfer, so stickiness does not apply (thesis §4.2.3). */
+  /** True for a leadership transfer: voters respond even if they hear a leader (thesis §4.2.3). */
   readonly isTransfer: boolean;
 }
 

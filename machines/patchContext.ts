@@ -1,4 +1,4 @@
-/** Fast copy-with-patch for the server context, which every step performs: see `patch.ts`. */
+/** Copies the server context with changes, quickly, since every step does so. See `patch.ts`. */
 import type { ServerContext } from './context.js';
 import { createPatcher } from './patch.js';
 

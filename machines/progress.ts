@@ -41,7 +41,10 @@ export interface Progress {
   /** While replicating: the unacknowledged requests, oldest first. */
   readonly inFlight: readonly InFlightRequest[];
   readonly bytesInFlight: number;
-  /** When `matchIndex` last advanced or an empty window was first used; ms, monotonic clock. */
+  /**
+   * Time of the last progress, in ms on the monotonic clock: when `matchIndex` advanced, or when a
+   * request was sent while none was in flight.
+   */
   readonly movedMs: number;
   /** While snapshotting: the snapshot being sent. */
   readonly installing: SnapshotTransfer | undefined;
@@ -165,7 +168,7 @@ export function refused(progress: Progress, nextIndex: number): Progress {
   };
 }
 
-/** Starts sending the snapshot at `base`, because the next entries were compacted. */
+/** Starts sending the snapshot at `base`, because the entries the follower needs were compacted. */
 export function compacted(progress: Progress, base: LogBase, nowMs: number): Progress {
   return {
     ...progress,

@@ -7,7 +7,7 @@ import type { ServerId } from './entry.js';
 /** The voter ids of each half of a configuration: one list, or two while it is joint. */
 export type Halves = readonly (readonly ServerId[])[];
 
-/** Whether the voters that satisfy `agrees` are a majority of every half. False if empty. */
+/** Whether the voters that satisfy `agrees` are a majority of every half. False without voters. */
 export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boolean {
   for (const voters of halves) {
     let count = 0;
@@ -23,8 +23,8 @@ export function isLost(halves: Halves, refuses: (id: ServerId) => boolean): bool
 }
 
 /**
- * Returns the largest value that a quorum has reached. Applied to `matchIndex`, this is the
- * candidate commit index.
+ * Returns the largest value that a quorum has reached. Applied to `matchIndex`, this is the highest
+ * index that could be committed.
  */
 export function quorumValue(halves: Halves, reached: (id: ServerId) => number): number {
   let lowest = Number.POSITIVE_INFINITY;

@@ -15,7 +15,10 @@ import {
 export interface ResolvedTransition {
   readonly transition: TransitionDefinition;
   readonly guard: ((args: { context: ServerContext; event: ServerEvent }) => boolean) | undefined;
-  /** Undefined unless the transition is targetless with a single rule. XState runs the others. */
+  /**
+   * The rule to call directly. Set only if the transition has no target and a single rule; XState
+   * runs all other transitions.
+   */
   readonly rule: RuleAction['rule'] | undefined;
 }
 

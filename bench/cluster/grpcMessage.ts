@@ -9,7 +9,10 @@ export function putRequest(key: string, value: string): Uint8Array {
   return grpcMessage(putFields(key, value));
 }
 
-/** etcd's unconditional TxnRequest: field 2 repeats the operations, whose field 2 is a put. */
+/**
+ * etcd's TxnRequest without conditions. Field 2 is repeated, once per operation, and field 2 of
+ * each operation is a PutRequest.
+ */
 export function putAllRequest(keys: readonly string[], value: string): Uint8Array {
   const puts = keys.map((key) => messageField(2, messageField(2, putFields(key, value))));
   return grpcMessage(concatenate(puts));

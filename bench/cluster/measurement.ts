@@ -30,7 +30,7 @@ export interface KeyValueClient {
   close(): void;
 }
 
-/** The cluster is not started yet. Its data goes under `folder`. */
+/** Creates a raftchart cluster with its data under `folder`, but does not start it. */
 export async function raftchartContender(folder: string): Promise<Contender> {
   return {
     name: 'raftchart',
@@ -50,7 +50,7 @@ export async function raftchartContender(folder: string): Promise<Contender> {
   };
 }
 
-/** The cluster is not started yet. Its data goes under `folder`. */
+/** Creates an etcd cluster with its data under `folder`, but does not start it. */
 export async function etcdContender(folder: string): Promise<Contender> {
   return {
     name: 'etcd',
@@ -151,7 +151,7 @@ export interface Comparison {
   readonly throughputRatio: number;
   /** Ratio of operations per second of server CPU time. */
   readonly cpuEfficiencyRatio: number;
-  /** A message if either ratio is below the target. */
+  /** An error message, set if either ratio is below the target. */
   readonly missed: string | undefined;
 }
 

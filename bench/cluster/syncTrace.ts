@@ -32,7 +32,7 @@ function isWithin(inner: Interval, outer: Interval): boolean {
   return inner.startMs >= outer.startMs - toleranceMs && inner.endMs <= outer.endMs + toleranceMs;
 }
 
-/** Several samples are taken, because a preempted process sees a clock tick late. */
+/** Number of clock ticks to sample. One is not enough: a preempted process sees a tick late. */
 const clockSampleCount = 10;
 
 /**

@@ -4,10 +4,10 @@ export type OperationKind = 'set' | 'get';
 
 export const benchKeyCount = 10_000;
 export const valueBytes = 100;
-/** The content does not matter, since neither system compresses values. */
+/** The value that is written. Its content is irrelevant: neither system compresses values. */
 export const benchValue = 'x'.repeat(valueBytes);
 
-/** Uses twelve digits, like the key names of redis-benchmark. */
+/** Returns the key for `index`, with twelve digits like the keys of redis-benchmark. */
 export function keyName(index: number): string {
   return `key:${index.toString().padStart(12, '0')}`;
 }
@@ -46,5 +46,8 @@ export class RequestBlock {
   }
 }
 
-/** A prime, so it is coprime to every key count used here and each key is visited. */
+/**
+ * The step between consecutive key indexes. It is a prime, and so coprime to every key count used
+ * here, which ensures that each key is visited.
+ */
 const stride = 7919;

@@ -11,7 +11,7 @@ const serverCount = 3;
 const callTimeoutMs = 5000;
 
 export interface EtcdOptions {
-  /** A command with arguments that runs etcd, such as strace. */
+  /** A command, such as strace with its arguments, under which etcd is run. */
   readonly wrapperCommand?: readonly string[];
   /** Additional arguments for etcd. */
   readonly extraArgs?: readonly string[];

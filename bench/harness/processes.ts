@@ -63,7 +63,7 @@ function registerCleanup(): void {
   }
 }
 
-/** Must be synchronous, because it runs in an `exit` handler. */
+/** Kills the processes and removes the folders. Synchronous, as an `exit` handler must be. */
 function cleanUp(): void {
   for (const child of runningProcesses) child.signal('SIGKILL');
   for (const folder of folders) {

@@ -59,7 +59,7 @@ export class AppendHistory {
     return this.#lastAcknowledgedMs.get(worker) ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Counts the outcomes of workers whose names start with `prefix`. In flight means unknown. */
+  /** Counts outcomes for workers whose names start with `prefix`. Pending appends are unknown. */
   counts(prefix = ''): Readonly<Record<AppendOutcome['type'], number>> {
     const counts = { done: 0, notDone: 0, unknown: 0 };
     for (const { tag, outcome } of this.sent) if (tag.startsWith(prefix)) counts[outcome.type]++;

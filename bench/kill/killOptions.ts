@@ -2,7 +2,7 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { type CaseName, killCases } from './cases/killCases.js';
 
-/** All faults, membership changes, slot moves, or leader kills under an adverse condition. */
+/** A scenario: every fault, membership changes, slot moves, or one adverse-condition case. */
 export type ScenarioName = 'faults' | 'members' | 'shards' | CaseName;
 
 const scenarioNames: readonly ScenarioName[] = [
@@ -17,13 +17,13 @@ export interface KillOptions {
   readonly runs: readonly ScenarioName[];
   /** Number of leader kills in the `faults` scenario. */
   readonly rounds: number;
-  /** Number of rounds of each other fault. */
+  /** Number of rounds for each fault other than leader kills. */
   readonly repeats: number;
   /** Number of leader kills under each adverse condition, for raftchart and for etcd. */
   readonly kills: number;
   /** How long servers stay suspended or followers stay down. */
   readonly seconds: number;
-  /** Duration of the membership changes or slot moves under kills. */
+  /** How long membership changes or slot moves continue while servers are being killed. */
   readonly changeSeconds: number;
   /** Seeds the choice of keys, of followers and of the delays between rounds. */
   readonly seed: number;

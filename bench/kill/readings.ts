@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { type ProcessCluster, type ServerIndex, serverIndexOf } from '../harness/processCluster.js';
 import type { Reading } from './verify.js';
 
-/** Maximum number of leader kills. Each one elects either of the two other servers. */
+/** Maximum number of leader kills. After each kill, either of the other two servers may win. */
 const leaderKillsMax = 20;
 
 /** Reads `keys` through every server, and again through each server while it leads. */

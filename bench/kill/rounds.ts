@@ -1,4 +1,7 @@
-/** The rounds of a trial, one fault each: their plan, their gaps, and the limits for those. */
+/**
+ * Plans the rounds of a trial (one fault each), finds their gaps in acknowledgements, and checks
+ * those gaps against limits.
+ */
 import { defaultSettings } from '../../machines/settings.js';
 import { draw } from '../../sim/random.js';
 import { median } from '../percentile.js';
@@ -6,10 +9,12 @@ import { type Gap, gapMs, gapsWithin, longestGap } from './gaps.js';
 import { randomStreams } from './randomStreams.js';
 
 /**
- * *Kill* is SIGKILL followed by a restart; if a majority but not all servers are killed, they stay
- * down for a while. *Stop* is SIGSTOP. *Overrule* kills the followers, later the leader, and
- * restarts the leader only after the others have elected, so its uncommitted entries must be
- * truncated.
+ * The fault that a round injects.
+ * - *Kill*: SIGKILL followed by a restart. If a majority but not all servers are killed, they stay
+ *   down for a while.
+ * - *Stop*: SIGSTOP.
+ * - *Overrule*: kills the followers and later the leader. The leader restarts only after the others
+ *   have elected a new one, so its uncommitted entries must be truncated.
  */
 export type ProcessFault =
   | 'kill leader'
@@ -20,7 +25,7 @@ export type ProcessFault =
   | 'kill majority'
   | 'kill all';
 
-/** These run in order, after the leader kills. */
+/** The faults that are injected after the leader kills, in this order. */
 const otherFaults: readonly ProcessFault[] = [
   'stop leader',
   'stop follower',
@@ -32,7 +37,7 @@ const otherFaults: readonly ProcessFault[] = [
 
 export interface PlannedRound {
   readonly fault: ProcessFault;
-  /** Counts the rounds with this fault, from 1. */
+  /** The position of this round among the rounds with the same fault, starting at 1. */
   readonly number: number;
   /** Fault-free time before the round. */
   readonly quietMs: number;
@@ -42,7 +47,7 @@ export interface PlannedRound {
 
 /** A completed round, from its fault to the next. Times are on the history's clock. */
 export interface Round extends PlannedRound {
-  /** Just before the first signal. */
+  /** The time just before the fault's first signal was sent. */
   readonly beganMs: number;
   /** When the next round began, or the load ended. */
   readonly endedMs: number;
@@ -65,7 +70,7 @@ export interface Outage {
 export interface RoundPlanOptions {
   /** Number of leader kills. */
   readonly rounds: number;
-  /** Number of rounds of each other fault. */
+  /** Number of rounds for each fault other than leader kills. */
   readonly repeats: number;
   readonly seed: number;
 }

@@ -58,7 +58,10 @@ export async function runTrial(
   return { history, gaps: gapsOfRounds(rounds, acknowledgedMs) };
 }
 
-/** Exceeds the 5 s after which a server without a leader rejects requests as *not done*. */
+/**
+ * Minimum time without a leader. It exceeds the 5 s after which a server without a leader rejects
+ * requests as *not done*.
+ */
 const leaderlessMsMin = 6_000;
 
 export interface FaultContext {
@@ -72,8 +75,8 @@ export interface FaultContext {
 }
 
 /**
- * Injects each fault, and restarts or resumes the affected servers. Returns the interval without a
- * majority, if the fault keeps one down.
+ * A function for each fault that injects it, and then restarts or resumes the affected servers. If
+ * the fault keeps a majority down, the function returns that interval.
  */
 const faultInjectors: Readonly<
   Record<ProcessFault, (context: FaultContext) => Promise<Outage | undefined>>

@@ -129,8 +129,8 @@ export function violationLine(guarantee: string, cases: readonly string[]): stri
 }
 
 /**
- * An acknowledgement sent just before an outage may be read this much later, because it waits in a
- * socket while the event loop is busy.
+ * How long into an outage an acknowledgement is still tolerated. One that was sent just before the
+ * outage can wait in a socket while the event loop is busy.
  */
 export const graceMs = 500;
 

@@ -40,7 +40,7 @@ export function leaderPort(cluster: RaftchartCluster, group: ShardGroupReport): 
   return cluster.clientPorts[serverIndexOf(group.leaderId!)]!;
 }
 
-/** Does a move's untimed setup. The returned function performs the move and times it, in ms. */
+/** Prepares a slot move, untimed. Returns a function that performs it and gives its time in ms. */
 export async function prepareMove(
   cluster: RaftchartCluster,
   move: Omit<Extract<ShardsEvent, { type: 'move' }>, 'type'>,

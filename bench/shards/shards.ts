@@ -161,10 +161,13 @@ const movingSlots = { first: 0, last: stationarySlots.first - 1 };
 const outstanding = 16;
 const baselineMs = 1_000;
 
-/** Regression thresholds, relative to the time to write the keys, so that they fit any machine. */
+/**
+ * Regression thresholds for a move's speed and downtime. Both are relative to the time that writing
+ * the keys takes, so that they fit any machine.
+ */
 const [speedupMin, downtimePercentMax] = [1.8, 5];
 
-/** Number of timed moves after the first, and also of moves that are probed for unavailability. */
+/** Number of timed moves after the warm-up move. As many more are probed for unavailability. */
 const repeats = 4;
 
 /** Performs a move, and resolves with its duration in ms. */
@@ -220,7 +223,10 @@ async function timeMove(load: Load, bytes: number, writeMs: number, move: Move) 
   };
 }
 
-/** Returns the longest unavailability of a moving key, less its longest earlier wait, in ms. */
+/**
+ * Returns how long a move makes a key unavailable, in ms: the longest wait for a response during
+ * the move, minus the longest wait just before it.
+ */
 async function measureUnavailability(
   port: number,
   keys: readonly string[],
@@ -304,7 +310,7 @@ class AvailabilityProbe {
     this.#loops = keys.map((key) => this.#probe(port, key));
   }
 
-  /** Returns the longest time between two responses since the last call, sleep included. */
+  /** Returns the longest time between two responses since the last call, including probe pauses. */
   takeLongestMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;

@@ -18,7 +18,10 @@ const outstanding = 256;
 const instanceBytesMax = 1_200;
 /** Limit for the event time with all instances, relative to that with 1 % of them. */
 const slowdownMax = 1.5;
-/** Limit for a view's memory after 1 % of the instances changed, as a share of all instances. */
+/**
+ * Limit for the memory that an open snapshot view holds after 1 % of the instances have changed, as
+ * a share of the memory of all instances.
+ */
 const viewShareMax = 0.35;
 const pauseMsMax = 100;
 
@@ -112,7 +115,10 @@ async function timeOperations(count: number, operation: (index: number) => Promi
   return { ms, averageMs: ms / count };
 }
 
-/** Returns an open view's memory after 1 % of the instances change, as a share of all of them. */
+/**
+ * Returns the memory that an open snapshot view holds after 1 % of the instances have changed, as a
+ * share of the memory of all instances.
+ */
 function measureViewShare(instances: Instances, count: number): number {
   const bytesBeforeRestore = liveBytes();
   const restored = replicate({ turnstile })('copy') as unknown as Instances;

@@ -11,7 +11,7 @@ import { LoopPauses, liveBytes, readSnapshot } from './loopPauses.js';
 const defaultKeys = 1_000_000;
 /** Commands applied per event-loop tick. */
 const commandsPerTick = 64;
-/** Half of the minimum election timeout. */
+/** The longest event-loop pause allowed: half of the minimum election timeout. */
 const pauseMsMax = 100;
 /** The chunk size in which a snapshot is installed or read from disk. */
 const chunkBytes = 64 * 1024;
@@ -60,7 +60,7 @@ export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
   return isMet;
 }
 
-/** A store that is written like the applier writes it: a batch of commands per event-loop tick. */
+/** A store that receives commands as it does in a server: one batch per event-loop tick. */
 class LoadedStore {
   readonly machine: KvStateMachine = kvStateMachine();
   keys = 0;

@@ -63,7 +63,7 @@ export class MonitoredServer {
     });
   }
 
-  /** Waits for a report whose status matches, and returns its time. */
+  /** Waits for a report whose status matches, and returns the time of that report. */
   waitForStatus(description: string, matches: (status: ServerReport['status']) => boolean) {
     return this.waitForReport(description, (reports) => firstTimeWhen(reports, matches));
   }
@@ -73,7 +73,7 @@ export class MonitoredServer {
     return new MonitoredServer({ ...this.options, folder, settings });
   }
 
-  /** Takes a snapshot, and returns when it was complete, in ms since the Unix epoch. */
+  /** Takes a snapshot, and returns the time at which it completed, in ms since the Unix epoch. */
   async snapshot(): Promise<number> {
     const targetIndex = this.reports().at(-1)!.status.lastApplied;
     await withClient(this.redisPort, (client) => client.command('RAFTCHART', 'SNAPSHOT'));

@@ -19,7 +19,7 @@ const appliedMsMax = 5_000;
 const outstanding = 512;
 const unlimited = Number.MAX_SAFE_INTEGER;
 
-/** Milestones are in ms since the process was spawned. */
+/** The times at which a restart reached each milestone, in ms since the process was spawned. */
 interface RestartTimes {
   readonly listeningMs: number;
   readonly leadingMs: number;
@@ -85,7 +85,10 @@ async function measureRestart(server: MonitoredServer, entries: number): Promise
   };
 }
 
-/** Returns when the server led and had applied its whole log, of at least `entries` entries. */
+/**
+ * Returns the time by which the server was leader and had applied its whole log, which must have at
+ * least `entries` entries.
+ */
 function waitUntilApplied(server: MonitoredServer, entries: number): Promise<number> {
   return server.waitForStatus(
     'all entries to be applied',

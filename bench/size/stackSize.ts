@@ -110,7 +110,7 @@ const outstanding = 64;
 /** Duration of the baseline measurement of writes. */
 const baselineMs = 3_000;
 const suspendMs = 1_000;
-/** Half of the minimum election timeout. */
+/** The longest event-loop pause allowed: half of the minimum election timeout. */
 const pauseMsMax = 100;
 
 /** Two running servers under write load, and a third that joins them. */
@@ -199,7 +199,7 @@ export class JoinTrial {
     return this.#printPauses(print, this.#servers, during);
   }
 
-  /** Starts the joiner and injects the fault. Returns when it caught up, as Unix time in ms. */
+  /** Starts the joiner and injects the fault. Returns the Unix time in ms at which it caught up. */
   async #startJoiner(): Promise<number> {
     const joiner = this.#joiner;
     joiner.start();

@@ -183,7 +183,7 @@ function threeGroupReads(keys: CrossGroupKeys): WorkloadComparison {
       name: 'range',
       method: 'Range',
       encode: (key) => rangeToRequest(key, nextKey(key, 3)),
-      // The last keys have fewer than two successors.
+      // A range at the end of the keys has fewer than three values, so require only one.
       responseBytesMin: valueBytes,
     }),
   };
@@ -216,7 +216,7 @@ const contendingClients = 16;
 const hotKeyCount = 4;
 const contentionMs = 5_000;
 
-/** Returns a line if a client starves while many transactions contend for a few keys. */
+/** Returns a missed-target message if a client starves while transactions contend for few keys. */
 async function measureContention(ports: readonly number[], print: Print): Promise<string[]> {
   const endMs = performance.now() + contentionMs;
   const results = await Promise.all(

@@ -76,8 +76,8 @@ function assertFolderOwner(
 }
 
 /**
- * Rejects if the folder has more servers than planned. Starting three of five would tolerate no
- * failure.
+ * Rejects if the folder holds more servers than planned. Starting only three of five servers would
+ * give a cluster that tolerates no failure.
  */
 async function assertNoExtraServers({ folder, servers }: ClusterPlan): Promise<void> {
   const nextId = `s${servers.length + 1}`;
@@ -118,7 +118,7 @@ export async function bootstrapServers(
     }
   } catch (error) {
     // Rolling back is safe, since no server has run. A folder without its identity file counts as
-    // empty, so the next start bootstraps all.
+    // empty, so the next start bootstraps all servers again.
     for (const { folder } of bootstrapped) await unlink(join(folder, identityName));
     throwAsCliError(error);
   }

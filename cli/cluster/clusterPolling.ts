@@ -24,7 +24,10 @@ export function fetchStatus(port: number): Promise<ServerStatus | undefined> {
   );
 }
 
-/** Each wait resolves with the leader's status. It rejects on timeout, or if a fetch throws. */
+/**
+ * Waits for a cluster to reach a condition. Each wait resolves with the leader's status, and
+ * rejects on timeout or if a fetch throws.
+ */
 export class ClusterPoller {
   readonly #fetchStatuses: () => Promise<ClusterStatus>;
   readonly #timeoutMs: number;
@@ -41,7 +44,8 @@ export class ClusterPoller {
 
   /** Waits until all servers have applied the committed entries, except for the last `lagMax`. */
   caughtUp(lagMax = 0): Promise<ServerStatus> {
-    // The second sample lets the condition hold under continuous writes.
+    // Compares fresh statuses with the leader's earlier one, so that the condition can hold even
+    // under continuous writes.
     return this.#waitFor('all servers to catch up', async (leader) =>
       areCaughtUp(await this.#fetchStatuses(), leader, lagMax),
     );

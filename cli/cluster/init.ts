@@ -17,7 +17,7 @@ export interface InitOptions {
   readonly groups?: number;
 }
 
-/** Prints what it bootstrapped. Rejects with a {@link CliError}. */
+/** Bootstraps the server and prints what was created. Rejects with a {@link CliError}. */
 export async function init(options: InitOptions): Promise<void> {
   const newGroups = await bootstrapFolder(options);
   const { id, data } = options;
@@ -25,8 +25,8 @@ export async function init(options: InitOptions): Promise<void> {
 }
 
 /**
- * Bootstraps the server in each group that its folder does not have yet, and returns the names of
- * those groups. Rejects with a {@link CliError}, changing nothing, if it has them all.
+ * Bootstraps the server in each group that is missing from its folder, and returns the names of
+ * those groups. If none is missing, changes nothing and rejects with a {@link CliError}.
  */
 export async function bootstrapFolder(options: InitOptions): Promise<readonly string[]> {
   const { id, cluster, servers, data, groups = 1 } = options;

@@ -97,7 +97,7 @@ export type RedisReply =
   | { readonly type: 'bytes'; readonly bytes: Uint8Array }
   | { readonly type: 'null' };
 
-/** Well above the 8 MiB that a server allows for a value. */
+/** The largest reply accepted: well above the 8 MiB that a server allows for a value. */
 const replyBytesMax = 64 * 1024 * 1024;
 const lineFeed = 10;
 

@@ -38,7 +38,7 @@ export interface ServerListener {
  */
 export type ServerState = 'starting' | 'up' | 'stopping' | 'stopped' | 'removed' | 'down';
 
-/** One run of a server. It is never restarted. */
+/** A server's process, from spawn to exit. An instance is never restarted. */
 export class ServerProcess {
   readonly planned: PlannedServer;
   state: ServerState = 'starting';
@@ -71,7 +71,7 @@ export class ServerProcess {
       env: {
         ...process.env,
         NODE_ENV: 'production',
-        // Passed in the environment, because all users of the machine can read arguments.
+        // The password goes in the environment, because any user of the machine can read arguments.
         ...(password === undefined ? {} : { RAFTCHART_PASSWORD: password }),
       },
     });

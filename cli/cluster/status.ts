@@ -130,7 +130,7 @@ export function statusDocument(results: readonly ReportResult[]): object {
   };
 }
 
-/** Formats the data size as a percentage of its limit. Earlier releases report neither. */
+/** Formats the data size as a percentage of its limit. Older servers report neither value. */
 function memoryPercent({ dataBytes, dataBytesMax }: Partial<KvReport>): string | undefined {
   if (dataBytes === undefined || !dataBytesMax) return undefined;
   return `${Math.round((100 * dataBytes) / dataBytesMax)}%`;

@@ -19,7 +19,7 @@ export interface TransferOptions extends ServersOptions {
   readonly group?: string;
 }
 
-/** A transfer takes a round trip or two, and the leader aborts it after an election timeout. */
+/** Ample time: a transfer takes a round trip or two, or is aborted after an election timeout. */
 const transferTimeoutMs = 10_000;
 const pollIntervalMs = 10;
 const replyTimeoutMs = 2_000;

@@ -153,7 +153,7 @@ function parseCounts(text: string, name: string): Coverage {
   }
 }
 
-/** Rejects counts that name no transition of this chart. They may name others as well. */
+/** Throws if no count names a transition of this chart. Counts for other charts are allowed. */
 function assertCountsMatch(chart: Chart, counts: Coverage, name: string): void {
   const transitionNames = statesOf(chart).flatMap(({ transitions }) =>
     transitions.map(({ line }) => line),

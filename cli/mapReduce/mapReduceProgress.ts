@@ -59,7 +59,7 @@ function stageLine({ stage, waiting, running, done }: StageProgress): string {
   return `${stage.padEnd(8)} [${bar}] ${counts}`;
 }
 
-/** Estimates the remaining time, assuming that all tasks take equally long. Empty once ended. */
+/** Estimates the time left, assuming that all tasks take equally long. Empty after the job ends. */
 function timeLeft({ state, stages, elapsedMs }: JobProgress): string[] {
   if (state === 'done' || state === 'failed' || state === 'cancelled') return [];
   const done = stages.reduce((sum, stage) => sum + stage.done, 0);

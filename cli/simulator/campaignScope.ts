@@ -1,6 +1,7 @@
 /**
- * The options that define a campaign. Each shard's result records them, so that `merge` can reject
- * results of different campaigns. They also decide whether full coverage is required.
+ * The options that define a campaign (a batch of simulated runs). Each shard's result records them,
+ * so that `merge` can reject results of different campaigns. The options also decide whether full
+ * coverage is required.
  */
 
 import { manyRuns } from '../../properties/laws/required.js';
@@ -10,14 +11,14 @@ import type { FaultKind } from '../../sim/faults/fault.js';
 import { scheduleText } from '../../sim/format/scheduleFormat.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/** Part `index` of a campaign that is split into `of` parts, counted from 0. */
+/** One of the `of` parts into which a campaign is split. `index` counts from 0. */
 export interface CampaignShard {
   readonly index: number;
   readonly of: number;
 }
 
 export interface CampaignScope {
-  /** The total over all shards. */
+  /** The total number of runs over all shards. */
   readonly runs: number;
   readonly shard: CampaignShard;
   /** Cluster sizes and fault kinds, if restricted. */

@@ -73,7 +73,10 @@ export interface CheckOptions {
 
 const historyBytesMax = 256 * 1_024 * 1_024;
 
-/** The number of operations shown from the longest order, and from the stuck ones. */
+/**
+ * How many operations a violation shows from the longest valid order, and how many of those that
+ * cannot follow that order.
+ */
 const operationsShownMax = 5;
 const lineLengthMax = 200;
 

@@ -1,4 +1,4 @@
-/** `raftchart explore`: searches a small cluster's reachable states for a shortest violation. */
+/** `raftchart explore`: searches a small cluster's states for the shortest path to a violation. */
 import process from 'node:process';
 import { type Exploration, PrefixError, explore as search } from '../../sim/explore/explore.js';
 import type { Bounds } from '../../sim/explore/stateSpace.js';
@@ -65,7 +65,7 @@ export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly servers: number;
   /** A file of actions to take first, one per line, in the format of a trace. */
   readonly prefix?: string;
-  /** Makes writes durable in a separate action. */
+  /** Whether a write becomes durable only in a separate, later action of the search. */
   readonly slowDisk?: boolean;
   /** Time limit, in seconds. */
   readonly seconds: number;

@@ -10,7 +10,10 @@ const forkPoints = 60;
 /** Interval between progress lines if stderr is not a terminal, in ms. */
 const progressIntervalMs = 10_000;
 
-/** Runs forks from 60 points in time. Returns undefined if stopped: partial results mislead. */
+/**
+ * Runs forks from 60 points in time. Returns undefined if it is stopped early, because partial
+ * results would mislead.
+ */
 export async function runFutures(
   { schedule, seed, run }: Film,
   forkCount: number,

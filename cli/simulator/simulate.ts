@@ -52,7 +52,7 @@ export interface SimulateOptions {
   readonly futures: number;
 }
 
-/** Intervals for yielding to the event loop, and for progress lines without a terminal, in ms. */
+/** How often to yield to the event loop, and to print progress if there is no terminal, in ms. */
 const yieldIntervalMs = 250;
 const progressIntervalMs = 10_000;
 

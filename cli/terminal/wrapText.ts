@@ -1,6 +1,6 @@
 /** Wraps text to the width of a terminal. */
 
-/** 80 columns minus the last, in which some terminals wrap. */
+/** One less than 80 columns, because some terminals wrap a line that reaches the last column. */
 const defaultWidth = 79;
 
 /** Wraps `text` at spaces. All lines but the first start with `indent`. */

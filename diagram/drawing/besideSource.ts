@@ -70,7 +70,7 @@ function classesOf(chart: Chart): ClassesByName {
     if (guard !== undefined) classes.set(guard, 'guard');
     classes.set(event, 'event');
   }
-  // States are coloured as targets, because that is how the source mostly mentions them.
+  // State names get the colour of transition targets, their most common use in the source.
   for (const target of transitions.flatMap(({ targets }) => targets)) {
     classes.set(target.split('.').at(-1)!, 'target');
   }

@@ -56,13 +56,13 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
   ];
   const headerEnd = headerHeight + properties.length * lineHeight + (properties.length > 0 ? 5 : 0);
   const { end: height, texts, rulers, neverTaken } = tableOf(rows, columns.starts, headerEnd);
-  // A ruler separates the card from the child states below it.
+  // A horizontal line separates the card from the child states below it.
   const bottomRuler = state.states.length > 0 ? [height] : [];
   const all = [...header, ...texts];
   return { width, height, texts: all, rulers: [...rulers, ...bottomRuler], neverTaken };
 }
 
-/** Places the rows from `top` down, with a ruler above each event and padding at the end. */
+/** Places the rows from `top` down, with a line above each event and padding at the end. */
 function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
   const texts: PlacedLine[] = [];
   const rulers: number[] = [];

@@ -48,7 +48,7 @@ export interface PlacedState {
 
 /** An arrow between two states, or from the initial dot of a compound state. */
 export interface PlacedEdge {
-  /** State ids. An initial dot has an id of its own. */
+  /** The ids of the source and target states. An initial dot has an id of its own. */
   readonly from: string;
   readonly to: string;
   /** The points of the polyline, at least two. */

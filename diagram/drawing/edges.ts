@@ -1,12 +1,12 @@
 /**
- * Merges the transitions of a chart into edges, one per pair of states, and labels them. A label
- * counts the events if many share a guard; the states' tables list them all.
+ * Merges the transitions of a chart into edges, one per pair of states, and labels them. If many
+ * events share a guard, the label shows only their number; the states' tables list them all.
  */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import type { TextLine } from './lines.js';
 
 export interface Edge {
-  /** State ids. */
+  /** The ids of the source and target states. */
   readonly from: string;
   readonly to: string;
   /** The merged transitions, in source order. Never empty. */
@@ -41,8 +41,9 @@ export function outerEdgesOf(chart: Chart): readonly Edge[] {
 }
 
 /**
- * Returns the edges to emphasize: from each state to its next sibling in source order. If only a
- * descendant has such an edge, that edge is used, in place of the descendant's own main edge.
+ * Returns the edges to emphasize: from each state to its next sibling in source order. If a state
+ * has no such edge but one of its descendants leads to that sibling, the descendant's edge is used.
+ * It then replaces the edge from that descendant to its own next sibling.
  */
 export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edge> {
   const main = new Map<string, Edge>();
@@ -73,7 +74,10 @@ export function isNeverTaken({ transitions }: Pick<Edge, 'transitions'>): boolea
   return transitions.every(({ taken }) => taken === 0);
 }
 
-/** Labels an edge, grouped by guard. Beyond `unguardedMax`, unguarded events are only counted. */
+/**
+ * Returns an edge's label, with events grouped by guard. If there are more than `unguardedMax`
+ * unguarded events, it shows only their number.
+ */
 export function labelOf(
   { transitions }: Pick<Edge, 'transitions'>,
   unguardedMax = Number.POSITIVE_INFINITY,

@@ -183,7 +183,7 @@ function nodeOf(state: ChartState, input: LayoutInput): ElkNode {
       ...position,
       'elk.padding': paddingOf(margin, height + margin),
       'elk.nodeSize.constraints': 'MINIMUM_SIZE',
-      'elk.nodeSize.minimum': `(0, ${width})`, // elkjs swaps the two for direction DOWN
+      'elk.nodeSize.minimum': `(0, ${width})`, // elkjs swaps width and height for DOWN
     },
     children: childrenOf(state, input),
   };
@@ -195,7 +195,7 @@ function childrenOf(state: ChartState, input: LayoutInput): ElkNode[] {
   return state.initial === undefined ? children : [dot, ...children];
 }
 
-/** Starts an edge from a state to one of its descendants below the state's card. */
+/** Moves the start of an edge from a state to its descendant down to the bottom of the card. */
 function belowCard(route: readonly Point[], from: Box, card: Card | undefined): readonly Point[] {
   const [start, next, ...rest] = route;
   const cardBottom = from.y + (card?.height ?? 0);
@@ -285,7 +285,10 @@ export function straightenRoute(
   return withoutFirstKink(fromStart.toReversed(), to, label).toReversed();
 }
 
-/** Aligns a short first segment with a longer third one, if the route still starts at its state. */
+/**
+ * Removes a kink at the start of a route by aligning the short first segment with the longer third
+ * one, provided that the route then still starts at its state.
+ */
 function withoutFirstKink(route: readonly Point[], box: Box, label: Box): readonly Point[] {
   const [start, first, second, next] = route;
   if (start === undefined || first === undefined || second === undefined || next === undefined) {

@@ -69,7 +69,7 @@ function splitSpan({ text, tone }: TextSpan, lengthMax: number): readonly TextSp
   return fragments;
 }
 
-/** Returns where to break: at the last separator or capital, or else at the limit. */
+/** Returns where to break a text: at the last separator or capital letter, or else at the limit. */
 function breakPosition(text: string, lengthMax: number): number {
   if (text.length <= lengthMax) return text.length;
   const match = /^.+(?:[\s.\-_,]|(?=\p{Lu}))/u.exec(text.slice(0, lengthMax + 1));

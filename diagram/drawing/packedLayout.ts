@@ -5,14 +5,14 @@
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import type { Box, Point } from './drawing.js';
 
-/** In tenths of a pixel: x, y, width and height of each node, then the points of each edge. */
+/** A layout in tenths of a pixel: x, y, width and height of each node, then each edge's points. */
 export type PackedLayout = readonly number[];
 
 /** The positions of everything in a graph. */
 export interface Layout {
   /** The boxes of the graph and of every node, by id. */
   readonly boxes: ReadonlyMap<string, Box>;
-  /** In the order of the graph's edges. An unlabelled edge has an empty label box. */
+  /** Routes and labels, in the graph's edge order. An unlabelled edge has an empty label box. */
   readonly edges: readonly { readonly route: readonly Point[]; readonly label: Box }[];
 }
 

@@ -209,7 +209,7 @@ function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
   };
 }
 
-/** Returns the widest span between the ends that no lower lane crosses. The label goes there. */
+/** Returns the widest stretch of a lane that no lower lane crosses. The label goes there. */
 function widestGap(ends: readonly [number, number], crossingXs: readonly number[]) {
   const [from, to] = ends;
   const bounds = [from, ...crossingXs.filter((x) => from < x && x < to), to].sort((a, b) => a - b);

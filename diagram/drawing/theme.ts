@@ -23,7 +23,7 @@ export interface ChartPalette {
   readonly mainEdge: string;
   /** The fill of an active state. */
   readonly active: string;
-  /** The background of a table row, and the colour of an arrow, that was never taken. */
+  /** The colours that mark a transition as never taken: its row's background, and its arrow. */
   readonly neverTaken: string;
   readonly neverEdge: string;
   readonly tones: Readonly<Record<Tone, string>>;

@@ -80,7 +80,7 @@ async function handOver() {
     await server.transferLeadership();
     console.log(`${id} has handed leadership over`);
   } catch (error) {
-    // The other servers elect a leader after their election timeout.
+    // Without a handover, the other servers still elect a leader after their election timeout.
     console.error(`${id}: ${error.message}`);
   }
 }

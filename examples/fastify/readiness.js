@@ -8,7 +8,7 @@ export class Readiness {
     this.#server = server;
   }
 
-  /** Makes the server unready for good. */
+  /** Marks the server as permanently not ready. */
   beginStopping() {
     this.#isStopping = true;
   }
@@ -18,7 +18,7 @@ export class Readiness {
     const { role, leaderId, commitIndex, lastApplied } = this.#server.status();
     if (this.#isStopping || role === 'stopped') return 'shutting down';
     if (leaderId === undefined) return 'no leader is known';
-    // Require catching up only once: every server lags briefly from time to time.
+    // The server must catch up only once, because every server lags briefly from time to time.
     this.#hasCaughtUp ||= commitIndex > 0 && lastApplied >= commitIndex;
     return this.#hasCaughtUp
       ? undefined

@@ -67,7 +67,7 @@ export class Shop {
     server.applied$.subscribe(() => this.#refreshServers());
     server.events$.subscribe((event) => this.#onServerEvent(id, event));
     await server.start();
-    // An actor watches only the servers that run when it starts, so recreate the actors.
+    // An actor watches only the servers that were running when it started, so recreate the actors.
     this.#updateView({
       orders: this.#view.orders.map(({ key, actor }) => this.#startActor(key, actor)),
     });

@@ -15,7 +15,7 @@ const job = machines.actor(cluster, 'cron', 'reports');
 const timeOf = (ms) => new Date(ms).toISOString().slice(11, -1);
 
 let reportCount = 0;
-/** Waits until any workers have written `count` more reports. */
+/** Waits until the workers together have written `count` more reports. */
 async function waitForReports(count) {
   const target = reportCount + count;
   while (reportCount < target) await new Promise((resolve) => setTimeout(resolve, 10));
@@ -37,7 +37,7 @@ function startWorker(name) {
     leaseMs: 10_000,
     signal: controller.signal,
   });
-  // A candidate whose signal aborts rejects with the reason.
+  // When the signal aborts, `lead` rejects with the abort reason.
   return {
     name,
     end: controller,

@@ -17,7 +17,7 @@ export type CallResponse =
   | { readonly type: 'threw'; readonly message: string }
   | { readonly type: 'notDone' | 'unknown' | 'expired'; readonly reason: string };
 
-/** The final outcome of a request. `notDone`: it never takes effect. `unknown`: it may. */
+/** The final outcome of a request. A `notDone` request never takes effect; an `unknown` one may. */
 export type CallOutcome =
   | Extract<CallResponse, { type: 'done' | 'threw' }>
   | {
@@ -59,7 +59,7 @@ export const defaultClientSettings: ClientSettings = {
 };
 
 export interface ClientRequest {
-  /** Request id. The caller's requests count from 1; internal requests use 0 and -1. */
+  /** Request id. The caller's requests are numbered from 1; internal requests use 0 and -1. */
   readonly number: number;
   readonly kind: CallKind;
   readonly bytes: Uint8Array;

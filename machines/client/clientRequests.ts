@@ -60,7 +60,7 @@ export function withRequestBytes(
   return { ...client, unansweredBytes: client.unansweredBytes + bytes.length };
 }
 
-/** Queues a command until a session is open and the window has space. */
+/** Queues a command until a session is open and the limit on commands in flight allows it. */
 export function keepWaiting(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
   const request = requestFromEvent(event);
   return {
@@ -85,7 +85,7 @@ export function internalRequest(requestId: number, kind: CallKind): ClientReques
   };
 }
 
-/** Sends as many queued commands as the window allows, if a session is open. */
+/** Sends as many queued commands as the in-flight limit allows, if a session is open. */
 export function sendWaiting(
   client: ClientContext,
   atMs: number,
@@ -156,7 +156,10 @@ export function sendEffects(
   ];
 }
 
-/** Whether an attempt is in flight, or an earlier one was not definitely rejected. */
+/**
+ * Whether the request may take effect: an attempt is in flight, or an earlier one was not
+ * definitely rejected.
+ */
 export function mayHaveEffect({ state, isUncertain }: ClientRequest): boolean {
   return state === 'sent' || isUncertain;
 }
@@ -196,7 +199,7 @@ export function withoutRequests(
   };
 }
 
-/** Removes one in-flight request: a fast path of `withoutRequests` for each response. */
+/** Removes one in-flight request. A faster `withoutRequests`, since it runs for every response. */
 export function withoutInFlight(client: ClientContext, request: ClientRequest): ClientContext {
   return {
     ...client,

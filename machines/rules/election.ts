@@ -35,8 +35,8 @@ export function startPreVote(
 }
 
 /**
- * Starts an election: increments the term and votes for itself. The vote requests wait until both
- * are durable (§5.2).
+ * Starts an election: the server increments its term and votes for itself. The vote requests wait
+ * until the term and the vote are durable (§5.2).
  */
 export function startElection(
   context: ServerContext,
@@ -78,7 +78,10 @@ export function startElection(
   };
 }
 
-/** Estimates the round trip from the pre-vote's duration, capped so that an outage is ignored. */
+/**
+ * Estimates the round-trip time from the pre-vote's duration, capped so that an outage does not
+ * inflate it.
+ */
 function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: number): number {
   if (askingSinceMs === undefined) return pace.roundTripMs;
   return Math.min(nowMs - askingSinceMs, settings.electionTimeoutMinMs);
@@ -131,7 +134,7 @@ export function canVoteFor(context: ServerContext, event: EventOf<'RequestVoteRe
   return context.votedFor === undefined || context.votedFor === event.from;
 }
 
-/** Grants the vote. The response waits until it is durable (raft.tla HandleRequestVoteRequest). */
+/** Grants the vote, and responds once the vote is durable (raft.tla HandleRequestVoteRequest). */
 export function grantVote(
   context: ServerContext,
   event: EventOf<'RequestVoteRequest'>,
@@ -180,9 +183,10 @@ export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequ
 }
 
 /**
- * Whether to defer to a pre-candidate. If an election takes longer than the random delay that
- * separates candidates, votes would split repeatedly, so a server that is not campaigning waits for
- * the result. It defers only once, or a server that cannot win could block all others.
+ * Whether to delay this server's own campaign in favour of a pre-candidate. If an election takes
+ * longer than the random delay that separates candidates, votes would split repeatedly, so a server
+ * that is not campaigning waits for the result. It waits only once; otherwise a server that cannot
+ * win could block all others.
  */
 function shouldYield(context: ServerContext): boolean {
   const { leadership, askingSinceMs, hasYielded, settings } = context;
@@ -198,8 +202,8 @@ export function refusePreVote(
 }
 
 /**
- * Leader stickiness: whether the leader was heard within this follower's minimum election timeout,
- * as scaled by measured latencies (thesis §4.2.3).
+ * Leader stickiness: whether this follower has heard from the leader within its minimum election
+ * timeout, which is scaled by measured latencies (thesis §4.2.3).
  */
 export function hearsFromLeader(context: ServerContext, event: { readonly atMs: number }): boolean {
   return event.atMs - context.leaderContactMs < followerTimer(context).minMs;

@@ -114,7 +114,10 @@ function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]):
   return start === 0 ? entries : entries.slice(start);
 }
 
-/** With a full disk: records the contact with the leader, but drops the entries and the reply. */
+/**
+ * Handles AppendEntries on a full disk: records the leader contact, but drops the entries and sends
+ * no response.
+ */
 export function hearLeaderOnly(context: ServerContext, event: Request): RuleResult {
   return { patch: recordLeaderContact(context, event), effects: [followerTimer(context)] };
 }
@@ -127,8 +130,9 @@ export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): 
 }
 
 /**
- * The leader's connection closed, so the leader is down rather than slow. Removes the allowance for
- * a busy leader from the election timeout, which still counts from the last contact.
+ * Shortens the election timeout after the leader's connection has closed, which means that the
+ * leader is down rather than slow. The extra time allowed for a busy leader is removed, and the
+ * timeout still counts from the last contact.
  */
 export function waitNoLonger(
   context: ServerContext,

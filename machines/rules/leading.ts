@@ -107,7 +107,7 @@ export function showLife(context: ServerContext, { atMs }: { readonly atMs: numb
   return { patch: {}, effects: followers.map((to) => heartbeatEffect(context, to, atMs)) };
 }
 
-/** Forgets the leader's id after losing contact with a quorum (thesis §6.2). */
+/** Clears `leaderId` when this leader has lost contact with a quorum (thesis §6.2). */
 export function stepDown(): RuleResult {
   return { patch: { leaderId: undefined }, effects: [] };
 }
@@ -149,7 +149,7 @@ export function backTrack(
 /**
  * Records that the leader's own log is durable up to `lastIndex`; only then does it count toward
  * the quorum (raft.tla AdvanceCommitIndex). Also confirms pending reads, because a leader that
- * became the only voter gets no responses that would.
+ * became the only voter gets no responses to confirm them.
  */
 export function recordOwnMatch(context: ServerContext, event: EventOf<'persisted'>): RuleResult {
   const before = context.leadership!;
@@ -196,8 +196,9 @@ interface ResponseTiming {
 }
 
 /**
- * Discards a response's send time, so that it shows liveness but extends no lease. A rejection in
- * the current term may respond to a request that this server sent in an older term.
+ * Discards a response's send time, so that the response shows that the follower is alive but does
+ * not extend the lease. This is needed because a rejection in the current term may answer a request
+ * that this server sent in an older term.
  */
 export function withoutSendTime({
   from,
@@ -288,7 +289,7 @@ export function appendAndReplicate(
   const write = persistEntries(context, entries);
   effects.push(write);
   const withProgress = patchLeadership(previous, { progress });
-  // Heartbeats advance a membership change, so keep an early one scheduled.
+  // Heartbeats drive a membership change, so do not cancel the early heartbeat during one.
   const leadership = changesMembers
     ? withProgress
     : cancelCommitNotice(nextContext, withProgress, atMs, effects);
@@ -325,8 +326,9 @@ function scheduleCommitNotice(
 
 /**
  * Cancels the early heartbeat if new entries have just carried the commit index to every follower.
- * The heartbeat never moves past its regular time, which is also the quorum check. In thrifty mode
- * the timer restarts at `commitNoticeMs`, which bounds the delay for the deferred followers.
+ * The heartbeat is never postponed past its regular time, because it also triggers the quorum
+ * check. In thrifty mode the timer is instead restarted with `commitNoticeMs`, which limits how
+ * long the deferred followers wait.
  */
 function cancelCommitNotice(
   context: ServerContext,

@@ -26,8 +26,8 @@ export function assertOneLeader(
 }
 
 /**
- * Asserts that two entries with the same index and term are equal. Comparing payloads is skipped,
- * because two leaders are very unlikely to produce the same header.
+ * Asserts that two entries with the same index and term are equal. Payloads are not compared,
+ * because two leaders are very unlikely to produce entries with the same header.
  */
 export function assertSameEntry(local: Entry, received: Entry): void {
   const isSame =
@@ -45,8 +45,8 @@ export function assertSameEntry(local: Entry, received: Entry): void {
 }
 
 /**
- * Whether a follower's log ends before an index that it acknowledged in this term. Only a request
- * sent after the acknowledgement arrived can prove this.
+ * Whether a follower's log ends before an index that it acknowledged in this term. The only proof
+ * is its response to a request that was sent after that acknowledgement arrived.
  */
 export function hasLostAcknowledgedEntries(
   progress: Progress,

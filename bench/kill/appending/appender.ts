@@ -1,4 +1,4 @@
-/** The clients through which workers append: ioredis, the native Clerk, and etcd's. */
+/** The clients through which workers append: ioredis, the native Clerk, and an etcd client. */
 import { Redis, type RedisOptions, ReplyError } from 'ioredis';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
@@ -23,7 +23,7 @@ export interface Appender {
   whenReady(): Promise<boolean>;
   /** Appends `text` to the value of `key`. Always resolves. */
   append(key: string, text: string): Promise<AppendOutcome>;
-  /** An append in flight ends as *unknown*. */
+  /** Closes the appender. An append in flight ends as *unknown*. */
   close(): void;
 }
 
@@ -34,7 +34,7 @@ const retryDelayMs = 10;
 
 /** An open connection to one server. */
 export interface AppendConnection {
-  /** Always resolves. */
+  /** Appends `text` to the value of `key`. Never rejects. */
   append(key: string, text: string): Promise<AppendOutcome>;
   close(): void;
 }
@@ -48,7 +48,10 @@ export interface FailoverOptions {
   readonly responseTimeoutMs: number;
 }
 
-/** Returns undefined on failure or after `connectTimeoutMs`. `timeoutMs` is for responses. */
+/**
+ * Opens a connection. Returns undefined on failure or after `connectTimeoutMs`. `timeoutMs` is how
+ * long the connection waits for each response.
+ */
 export type Connect = (port: number, timeoutMs: number) => Promise<AppendConnection | undefined>;
 
 /** Fails over to another server after any error, and never resends. */
@@ -166,10 +169,13 @@ export class RedisAppender extends FailoverAppender {
   }
 }
 
-/** Returns a client that never resends, or undefined on failure. `timeoutMs` is for responses. */
+/**
+ * Connects a client that never resends. Returns undefined on failure. `timeoutMs` is how long the
+ * client waits for each response.
+ */
 export async function connectRedis(port: number, timeoutMs: number): Promise<Redis | undefined> {
   const client = new Redis({ ...noRetryOptions, port, commandTimeout: timeoutMs });
-  // Every error also fails the pending command.
+  // Error events can be ignored, because every error also fails the pending command.
   client.on('error', () => {});
   const isReady = client.connect().then(
     () => true,

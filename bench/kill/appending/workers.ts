@@ -1,4 +1,4 @@
-/** Workers that append tags sequentially and record each outcome in the history. */
+/** Workers that append unique strings (tags), one at a time, and record each outcome. */
 import { sleep } from '../../../cli/polling.js';
 import { draw } from '../../../sim/random.js';
 import type { ProcessCluster } from '../../harness/processCluster.js';
@@ -65,7 +65,7 @@ export class Workers {
 
 const redisWorkerCount = 64;
 const clerkWorkerCount = 16;
-/** Half of the workers give up on a silent server early; the others wait for its response. */
+/** Response timeouts: half of the workers give up on a silent server early, the rest wait. */
 const responseTimeoutsMs = [1_000, 10_000];
 
 /** A cluster with the name and the Raft addresses that native clients need. */

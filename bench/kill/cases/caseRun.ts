@@ -120,16 +120,16 @@ const etcdClient: SystemClient = {
 };
 
 /**
- * Limit for raftchart's gap relative to etcd's. Both systems draw election timeouts from [t, 2t],
- * so chance alone can cause a factor of two over a few kills.
+ * Maximum ratio of raftchart's gap (time without acknowledgements) to etcd's. Both systems draw
+ * election timeouts from [t, 2t], so chance alone can cause a factor of two over a few kills.
  */
 const ratioMax = 2;
 
-/** The longest gaps of a trial. */
+/** The longest gaps of a trial: intervals in which no write was acknowledged. */
 export interface Interruptions {
-  /** Among the gaps that began between a leader kill and full recovery. */
+  /** The longest gap that began between a leader kill and full recovery. */
   readonly afterKillMs: number;
-  /** Among all gaps of the trial. */
+  /** The longest gap of the whole trial. */
   readonly overallMs: number;
 }
 
@@ -138,7 +138,7 @@ const titles = [
   ['overallMs', 'overall'],
 ] as const;
 
-/** Requires a trial in which every round kills the leader. */
+/** Returns the longest gaps of a trial. Every round of the trial must kill the leader. */
 export function interruptionsOf({
   history: { acknowledgedMs },
   gaps,

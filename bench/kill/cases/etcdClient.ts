@@ -12,7 +12,8 @@ export class EtcdClient {
     try {
       await new Promise((resolve, reject) => {
         session.once('remoteSettings', resolve);
-        // This listener stays, to swallow later session errors, which also fail the calls.
+        // This listener is never removed, so it swallows later session errors. The calls report
+        // those.
         session.on('error', reject);
         session.once('close', () => reject(new Error(`port ${port} closed the connection`)));
       });

@@ -10,7 +10,7 @@ import { type ProcessCluster, serverIndexOf } from '../../harness/processCluster
 import { spawnLogged } from '../../harness/processes.js';
 
 export interface KillCase {
-  /** One line for the help and the output. */
+  /** A one-line description, shown in the help and in the output. */
   readonly description: string;
   /** A module that Node preloads in each raftchart server. */
   readonly preload?: URL;
@@ -20,16 +20,16 @@ export interface KillCase {
 }
 
 export interface EtcdSetup extends EtcdOptions {
-  /** If set, etcd runs without the condition, for this reason. */
+  /** Why etcd cannot run under the adverse condition. If set, etcd runs without it. */
   readonly unsupportedReason?: string;
-  /** Whether that makes the comparison meaningless. */
+  /** Whether running etcd without the condition makes the comparison meaningless. */
   readonly isUnfair?: boolean;
 }
 
 export interface BackgroundContext {
   readonly cluster: ProcessCluster;
   readonly client: SystemClient;
-  /** For process logs. */
+  /** The folder for process logs. */
   readonly folder: string;
 }
 
@@ -70,7 +70,10 @@ export interface BigKey {
   readonly unknown: Set<number>;
 }
 
-/** Writes big values through a follower, where other clients request and never read them. */
+/**
+ * Writes big values through a follower, while slow readers request those values from a follower and
+ * never read the responses.
+ */
 async function startBigValues(context: BackgroundContext): Promise<BackgroundLoad> {
   const bigKeys = Array.from(
     { length: writerCount },
@@ -149,7 +152,7 @@ export function verifyBigKeys(
 }
 
 const expiringKeyCount = 100;
-/** Longer than the run, but shorter than some clock jumps. */
+/** A TTL that is longer than the run, but shorter than some of the clock jumps. */
 const ttlSeconds = '600';
 
 /** Writes keys with a TTL, which no clock jump may expire early. */
@@ -193,7 +196,7 @@ export const killCases = {
     description: `the wall clock of each server jumps every ${intervalMs} ms, by up to two hours`,
     preload: new URL(`jumpingClock.js?ms=${intervalMs}`, import.meta.url),
     startBackground: writeExpiringKeys,
-    // Clock jumps should cost nothing, so the comparison is still fair.
+    // Clock jumps should not affect raftchart, so comparing with an undisturbed etcd is fair.
     etcd: () => ({ unsupportedReason: 'changing its clock requires root' }),
   },
   'busy-loops': {

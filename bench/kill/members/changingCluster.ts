@@ -92,7 +92,8 @@ export class ChangingCluster extends ProcessCluster {
 
   /** Resolves when a removed server has exited on its own, with exit code 0. Rejects otherwise. */
   async waitForExit(server: ServerIndex): Promise<void> {
-    // A restart in progress adds the server to the set again, and then it learns of its removal.
+    // Deleted twice, because a restart in progress adds the server to the set again. The restarted
+    // server then learns of its removal.
     this.#running.delete(server);
     await this.#lastRestart;
     this.#running.delete(server);
@@ -121,7 +122,10 @@ export class ChangingCluster extends ProcessCluster {
     return spawnRaftchart(args, join(this.#folder, `${id}.log`));
   }
 
-  /** Restarts a joining server that exits because the kills left it no member to reach. */
+  /**
+   * Waits until a joining server listens. Restarts it if it exits because every member that it
+   * could reach was killed.
+   */
   async #waitUntilListening(server: ServerIndex): Promise<void> {
     await waitFor(`${serverIdOf(server)} listening`, processTimeoutMs, () => {
       if (this.processOf(server)?.isRunning === false) this.start(server);

@@ -14,7 +14,7 @@ export interface MemberStep {
 
 type StepKind = 'replace' | 'remove' | 'add';
 
-/** Replaces three members one by one, then goes through 1, 3, 5 and 3 members. */
+/** One cycle: three replacements, then changes of the cluster size to 1, 3, 5 and back to 3. */
 const cycle: readonly StepKind[] = [
   ...(['replace', 'replace', 'replace'] as const),
   ...(['remove', 'remove', 'add', 'add', 'remove', 'remove'] as const),
@@ -69,7 +69,10 @@ export interface MemberRound {
   readonly stallMs: number;
 }
 
-/** Gap limits above machine noise for changes without kills, by the removed server's role. */
+/**
+ * The longest gap allowed during a change without kills, after machine noise is subtracted. The
+ * limit depends on the role of the removed server.
+ */
 export const gapMsMax = { leader: 500, follower: 100 } as const;
 
 /** Machine noise during a change may reach this multiple of the longest gap before any change. */

@@ -101,7 +101,9 @@ async function pickMove(cluster: RaftchartCluster, seed: number, moveIndex: numb
   return { first, last, group: candidates[random(2) % candidates.length]! };
 }
 
-/** Returns the groups not planned to own `slot`, according to the first server that responds. */
+/**
+ * Returns the groups that the plan does not give `slot` to. Asks the first server that responds.
+ */
 async function groupsWithout(cluster: RaftchartCluster, slot: number) {
   for (const port of cluster.clientPorts) {
     const plan = await fetchGroups(port).catch(() => undefined);

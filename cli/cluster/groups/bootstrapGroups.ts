@@ -71,7 +71,7 @@ async function hasNeverRun({ folder }: PlannedServer): Promise<boolean> {
 }
 
 /**
- * Returns the requested number of groups, by default the existing one. Throws if fewer are
+ * Returns the requested number of groups, or by default the number that exist. Throws if fewer are
  * requested than exist.
  */
 export function resolveGroupCount(existing: number, requested: number | undefined): number {

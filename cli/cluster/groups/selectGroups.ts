@@ -30,7 +30,7 @@ export async function selectGroups(
   throw firstError(results)!;
 }
 
-/** Translates a change of the first group to the ports of `group`. */
+/** Adapts a membership change, given with the first group's ports, to the ports of `group`. */
 export function changeForGroup(group: string | undefined, change: MembersChange): MembersChange {
   const number = groupNumber(group ?? '');
   const translate = (servers: Readonly<Record<ServerId, string>> | undefined) =>

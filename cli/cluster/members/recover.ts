@@ -78,7 +78,7 @@ async function recoverGroup(
 }
 
 async function surveyRecoverable(folder: string): Promise<FolderSurvey> {
-  // Checked first, because the survey would create a missing folder.
+  // Checked first, because surveying the folder would create it if it were missing.
   const content = await folderContent(folder);
   const survey =
     content.type === 'empty'

@@ -126,7 +126,7 @@ export interface ShardsView extends ShardsReport {
   readonly from: Address;
 }
 
-/** Long, because a group without a majority delays the reply by a few seconds. */
+/** A long timeout, because a group without a majority delays the reply by a few seconds. */
 const replyTimeoutMs = 10_000;
 
 /**

@@ -75,7 +75,8 @@ export function progressText(report: ShardsReport, totalSlots: number, elapsedMs
   const matchesPlan = report.groups.every(({ slots, slotsPlanned }) => slots === slotsPlanned);
   const leavingGroup = report.groups.find(({ isLeaving }) => isLeaving);
   if (remainingSlots === 0 && !matchesPlan) return 'the plan is being sent to the groups';
-  // A leaving group's servers must keep running until then, or the removal would stall.
+  // Wait until the groups confirm that a leaving group is empty. If its servers stopped earlier,
+  // the removal would stall.
   if (remainingSlots === 0)
     return leavingGroup && `the groups confirm that nothing is left in ${leavingGroup.name}`;
   const moved = Math.max(0, totalSlots - remainingSlots);
