@@ -12,8 +12,8 @@ export const follower = raft.createStateConfig({
       updateTerm,
       { guard: 'isStale', actions: 'rejectAppend' }, //       (Figure 2, AppendEntries 1)
       { guard: 'hasNoRoom', actions: 'hearLeaderOnly' }, //   disk full: no response
-      { guard: 'logOk', actions: 'acceptEntries' }, // (steps 3 to 5; responds once durable)
-      { actions: 'askForEarlierEntries' }, // (step 2, with a conflict hint, §5.3)
+      { guard: 'logOk', actions: 'acceptEntries' }, //        (steps 3 to 5; responds once durable)
+      { actions: 'askForEarlierEntries' }, //                 (step 2, with a conflict hint, §5.3)
     ],
     RequestVoteRequest: [
       { guard: 'isDisturbing', actions: 'ignore' }, //        the leader is alive (thesis §4.2.3)
@@ -30,7 +30,7 @@ export const follower = raft.createStateConfig({
       updateTerm,
       { guard: 'isStale', actions: 'rejectSnapshot' }, //     (Figure 13, 1)
       { guard: 'isCovered', actions: 'acknowledgeSnapshot' }, // already committed here
-      { guard: 'isWantedChunk', actions: 'takeChunk' }, // (steps 2 to 4; responds once written)
+      { guard: 'isWantedChunk', actions: 'takeChunk' }, //    (steps 2 to 4; responds once written)
       { actions: 'askForChunk' }, //                          lost, duplicated or reordered
     ],
     TimeoutNowRequest: [
