@@ -26,7 +26,7 @@ export function lowestCgroupLimit(
 
 /**
  * The folders that may hold limits: the cgroup's own and its ancestors'. In a container, the cgroup
- * may have its host path as its name but be mounted at the top.
+ * may be named by its path on the host, while its files are at the root of the cgroup mount.
  */
 function cgroupFolders(controller: string, root: string): string[] {
   return readFileOrEmpty(path.join(root, 'proc/self/cgroup'))

@@ -17,7 +17,7 @@ import { watchState } from './watchState.js';
 
 export interface WorkerOptions {
   readonly job: ReplicatedLogic<Job>;
-  /** A name that is unique among all workers, including earlier runs of this one. */
+  /** A name that is unique among all workers, and differs each time this worker restarts. */
   readonly worker: string;
   readonly perform: Perform;
   /** Stops the worker after its current task, and ends any wait immediately. */

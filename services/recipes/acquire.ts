@@ -47,7 +47,7 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
 
 interface QueuedClaim {
   readonly sentMs: number;
-  /** The last token issued when the claim was queued. Its grant will have a higher one. */
+  /** The last fencing token issued before the claim was queued. Its grant gets a higher one. */
   readonly lastToken: number;
 }
 
@@ -127,7 +127,7 @@ class Acquisition {
     });
   }
 
-  /** On failure, releases the claim, which may have been applied, so that others need not wait. */
+  /** Releases the claim if `attempt` fails: it may have been applied, and would block others. */
   async #releaseOnError<T>(attempt: () => Promise<T>): Promise<T> {
     try {
       return await attempt();

@@ -1,6 +1,7 @@
 /**
  * The cron machine. An instance is one job: it records which ticks were claimed and who is running.
- * A tick is a time in ms since the Unix epoch; the runners own the schedule.
+ * A tick is a scheduled time, in ms since the Unix epoch. Only the runners (the clients that run
+ * the job) know the schedule.
  *
  * A run covers all ticks that were due when it was claimed, so no tick is claimed twice and a late
  * job does not run once per missed tick. A run never starts before its tick in log time, and runs

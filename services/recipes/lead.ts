@@ -20,10 +20,10 @@ export interface Office {
 }
 
 /**
- * Campaigns and, once elected, runs `work`. When `work` ends, resigns and returns its result or
- * rethrows its error. If leadership is lost, `work` must stop, and `lead` campaigns again. If
- * `options.signal` aborts, a candidate rejects with its reason; a leader's signal aborts, and it
- * resigns once `work` has ended.
+ * Stands for election and, once elected, runs `work`. When `work` ends, resigns and returns its
+ * result or rethrows its error. If leadership is lost, `work` must stop, and `lead` stands again.
+ * If `options.signal` aborts before the election is won, rejects with its reason. If it aborts
+ * later, the signal passed to `work` aborts, and the leader resigns once `work` has ended.
  */
 export async function lead<T>(
   logic: SemaphoreLogic,

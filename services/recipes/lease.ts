@@ -3,9 +3,10 @@
  * before anyone else can acquire it.
  *
  * The machine measures a lease in log time, from the timestamp of the owner's last command. The
- * owner measures it on its monotonic clock from before it sent that command, and stops one safety
- * margin early. The owner therefore stops first, provided that the margin exceeds the clock skew
- * between servers (a new leader's clock may be ahead) plus the drift of the owner's clock.
+ * owner measures it on its monotonic clock, starting just before it sent that command, and stops
+ * one safety margin early. The owner therefore stops first, provided that the margin exceeds the
+ * clock skew between servers (a new leader's clock may be ahead) plus the drift of the owner's
+ * clock.
  */
 import type { Cancel, Clock } from '../../actors/time/clock.js';
 
@@ -26,7 +27,10 @@ export interface LeaseTimes {
 
 const leaseMsDefault = 10_000;
 
-/** Adds `validForMs`, how long one renewal can be relied on. Throws a RangeError if invalid. */
+/**
+ * Returns the lease times with `validForMs`: how long one renewal can be relied on. Throws a
+ * RangeError if they are invalid.
+ */
 export function validateLeaseTimes(times: LeaseTimes) {
   const { leaseMs = leaseMsDefault, marginMs = leaseMs / 5 } = times;
   if (!(Number.isSafeInteger(leaseMs) && leaseMs >= 10)) {
@@ -46,7 +50,7 @@ export interface LeaseOptions {
   readonly validForMs: number;
   /** The monotonic time at which the owner sent the command that started the lease. */
   readonly sentMs: number;
-  /** Renews the lease. Resolves with false if it has expired; a rejection means unknown. */
+  /** Renews the lease. Resolves with false if it has expired. Rejects if the outcome is unknown. */
   readonly renew: (timeoutMs: number) => Promise<boolean>;
   /** Releases the lease. May reject. */
   readonly giveBack: () => Promise<unknown>;

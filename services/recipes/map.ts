@@ -13,7 +13,7 @@ export interface MapEntry<V = unknown> {
 }
 
 export type MapEvent =
-  /** If `version` is given, the write requires the entry to have it (0: to be absent). */
+  /** If `version` is given, the entry must have that version. 0 means that it must be absent. */
   | {
       readonly type: 'set';
       readonly key: string;
@@ -68,7 +68,9 @@ export interface ReplicatedMap<V> {
   entries(): Promise<ReadonlyMap<string, MapEntry<V>>>;
   set(key: string, value: V): Promise<void>;
   delete(key: string): Promise<void>;
-  /** Sets the value if the entry has this version (0: is absent). Resolves with false if not. */
+  /**
+   * Sets the value only if the entry has this version (0 if absent). Resolves with whether it did.
+   */
   setIf(key: string, value: V, version: number): Promise<boolean>;
   /**
    * Replaces a value with the result of `change`, and resolves with that result. Calls `change`

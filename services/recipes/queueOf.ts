@@ -6,7 +6,7 @@ import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 
 export interface TakeOptions extends OwnerOptions, LeaseTimes {}
 
-/** An item that this consumer holds until its signal aborts. */
+/** An item that this consumer has taken. It is held until its `signal` aborts. */
 export class Taken<V> extends Lease {
   readonly value: V;
   /** The item's position in push order, from 1. */

@@ -70,7 +70,7 @@ export class RecipeClient {
     });
   }
 
-  /** Watches an instance until `select` returns a value; undefined after a timeout or an abort. */
+  /** Watches an instance until `select` returns a value. Gives undefined on timeout or abort. */
   watch<M extends AnyStateMachine, T>(
     logic: ReplicatedLogic<M>,
     timeoutMs: number,

@@ -22,8 +22,8 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   /** With *skip*: how late a tick may still be claimed, in ms. Default: 5,000. */
   readonly graceMs?: number | undefined;
   /**
-   * Whether a tick is run again if its runner died, threw or lost its lease. Default: *atMostOnce*,
-   * which does not.
+   * Whether a tick is run again if its runner died, threw or lost its lease. With the default,
+   * *atMostOnce*, it is not.
    */
   readonly delivery?: 'atMostOnce' | 'atLeastOnce' | undefined;
 }
@@ -42,7 +42,7 @@ export interface Run {
 export type Work = (run: Run) => unknown;
 
 const graceMsDefault = 5_000;
-/** Delay before claiming again a tick that is due locally but not yet by log time. */
+/** The retry delay for claiming a tick that is due by the local clock but not yet by log time. */
 const claimRetryDelayMs = 100;
 /** The longest sleep between checks of the wall clock, which may jump. */
 const sleepMsMax = 60_000;
@@ -144,7 +144,7 @@ class CronRunner {
     return snapshot.context;
   }
 
-  /** The deadline for claiming a tick. A requeued tick was claimed in time, so it has none. */
+  /** The deadline for claiming a tick. A requeued tick has none: its first claim was in time. */
   #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
     const { missed, graceMs = graceMsDefault } = this.#options;
     return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;

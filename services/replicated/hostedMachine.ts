@@ -114,7 +114,7 @@ export class HostedMachine {
     this.#timers = [];
     this.#started = [];
     let invocations: readonly string[] = [];
-    // Packing runs the context's getters, so it is part of the step.
+    // Packing calls the context's getters, which are user code, so it must run within the step.
     const runAndPack = () => {
       const snapshot = run();
       if (snapshot === undefined) return undefined;
@@ -233,14 +233,17 @@ export interface StepResult {
 
 export type StartedActivity = Omit<Activity, 'number' | 'claim'>;
 
-/** Bounds the memory of the check: clients may send arbitrarily many event types. */
+/**
+ * Limits how many kinds of step the check remembers: clients may send any number of event types.
+ */
 const checkedKindsMax = 1_000;
 
 type Step = () => StepResult | undefined;
 
 /**
  * Runs the first step of each kind twice and compares the results. This catches nondeterminism that
- * traps cannot, such as an imported random generator or a variable outside the machine.
+ * `platformTraps.ts` cannot, such as an imported random generator or a variable outside the
+ * machine.
  */
 class DeterminismCheck {
   readonly #checkedKinds = new Set<string>();

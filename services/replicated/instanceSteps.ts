@@ -70,7 +70,10 @@ export class InstanceViews {
     this.watchers.notifyAll(store.version, (address) => this.updateOf(address));
   }
 
-  /** Returns the log's version of the machines, else the fallback. Throws if it is missing. */
+  /**
+   * Returns the version of the machines that the log uses, or `fallbackVersion` if it has none yet.
+   * Throws if this server lacks that version.
+   */
   release(fallbackVersion = this.#releases.newest.version): MachineRelease {
     return this.#releases.get(this.#store.release || fallbackVersion);
   }
@@ -92,7 +95,7 @@ export class InstanceViews {
     return { version, state, emitted: [], ...this.releaseTag };
   }
 
-  /** Counts the instances in some pages that the new version cannot resolve. */
+  /** Counts, in one batch of pages, the instances whose states the new version cannot resolve. */
   checkUpgrade({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
     const { version, release, table } = this.#store;
     if (upgrade <= release) return { unfit: {}, version };
@@ -105,10 +108,10 @@ export class InstanceViews {
     return { unfit, version, ...(next === undefined ? {} : { next }) };
   }
 
-  /** Throws if an instance changed after version `since` is incompatible with the upgrade. */
+  /** Throws if any instance that has changed since version `since` cannot be upgraded. */
   assertUpgradable(upgrade: number, since: number): void {
     const { rules, table } = this.#store;
-    // Servers of the first release skip this check, and all servers must agree.
+    // Servers of the first release (rules 1) lack this check, and all servers must agree.
     if (rules === 1) return;
     const changed = function* () {
       for (const instance of table.instances()) if (instance.version > since) yield instance;
@@ -131,7 +134,10 @@ export class InstanceViews {
     return instance.reason === undefined ? state : { ...state, error: instance.reason };
   }
 
-  /** A watcher must not interrupt `apply`, so a failed migration is reported as an error state. */
+  /**
+   * The state to send to watchers. A failed migration becomes an error state, because a watcher
+   * must not interrupt `apply`.
+   */
   #stateForWatchers(instance: Instance): PackedState {
     try {
       return this.#stateOf(instance);
@@ -236,8 +242,8 @@ export class InstanceSteps extends InstanceViews {
   }
 
   /**
-   * Removes a final instance whose retention has expired. An instance that ended in an error under
-   * rules 1 becomes a failed instance instead, if the log has moved to rules 2.
+   * Removes a final instance whose retention has expired. If it ended in an error under rules 1 and
+   * the log has since moved to rules 2 (see `rules.ts`), it becomes a failed instance instead.
    */
   #expire(instance: Instance): void {
     const { error, ...state } = parseState(instance.text);
@@ -302,7 +308,9 @@ export class InstanceSteps extends InstanceViews {
     return this.#storeDraft(addressOf(machine.name, key), draft);
   }
 
-  /** Applies the event of an already removed timer or activity. Errors go to the watchers. */
+  /**
+   * Applies the event of a timer or activity that the caller has removed. Errors go to watchers.
+   */
   #applyInternalEvent(instance: Instance, event: EventObject, source: EventSource): void {
     const { at: logTimeMs, number, activity } = source;
     const { address } = instance;
@@ -449,7 +457,7 @@ function cancelTimer(timers: readonly Timer[], id: string | undefined): readonly
   return latest === undefined ? timers : removeTimer(timers, latest);
 }
 
-/** Removes a timer and, as in XState, frees its id: other timers with it become uncancellable. */
+/** Removes a timer. As in XState, other timers with the same id can then no longer be cancelled. */
 function removeTimer(timers: readonly Timer[], removed: Timer): readonly Timer[] {
   const sharesId = ({ id }: Timer) => id !== undefined && id === removed.id;
   const others = timers.filter((timer) => timer !== removed);

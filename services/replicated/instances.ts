@@ -57,7 +57,7 @@ import {
 import { assertSameDigest, RecentDigests, StateChecks } from './stateChecks.js';
 import type { UpgradeQuery } from './upgrade.js';
 
-/** Must be identical on every server. */
+/** Options for hosting instances. They must be identical on every server. */
 export interface InstancesOptions extends InstanceStepsOptions {
   /** Interval between comparisons of the servers' state digests while the state changes. */
   readonly compareEveryMs: number;
@@ -293,7 +293,7 @@ export class Instances implements InstancesStateMachine, Watchable {
   }
 }
 
-/** Strips the events from a replayed change: they were delivered before the restart. */
+/** Strips the events from a replayed change: they were delivered before the server restarted. */
 function withoutEvents(update: InstanceUpdate): InstanceUpdate {
   return { ...update, emitted: [], rejected: undefined };
 }

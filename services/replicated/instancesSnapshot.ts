@@ -30,7 +30,9 @@ import {
 const format = 'raftchart instances';
 const formatVersion = 1;
 const chunkLength = 64 * 1024;
-/** Limit for one line. Most of it is for timers, whose events can be as large as commands. */
+/**
+ * The maximum bytes per line. It is mostly for timers, whose events can be as large as commands.
+ */
 const lineBytesMax = 512 * 1024 * 1024;
 
 const encoder = new TextEncoder();

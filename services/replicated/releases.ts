@@ -27,8 +27,8 @@ export interface OldInstance {
 
 /**
  * Converts an instance of version `from` to this version. Must be deterministic: every server runs
- * it at the instance's next event and for reads before that. Clients run it while the log is at an
- * older version than theirs.
+ * it when the instance gets its next event, and for each read until then. Clients run it while the
+ * log is at an older version than theirs.
  */
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
 

@@ -217,8 +217,8 @@ function testOptions(options: object) {
 }
 
 /**
- * Creates a throwaway instance, to find errors that would reject every first event. `withInput`
- * is passed if the user gave no `input` option, to detect the input fields that the machine reads.
+ * Creates a throwaway instance, to find errors that would reject every first event. If the user
+ * gave no `input` option, `withInput` is used to detect which input fields the machine reads.
  */
 function dryRun(hosted: HostedMachine, rootId: string, withInput?: HostWithInput): Finding[] {
   try {

@@ -89,7 +89,7 @@ export interface ReplicatedLogicOptions {
   /** The user's original machine. */
   readonly machine: AnyStateMachine;
   readonly key: string;
-  /** This side's version of the machines, with its migration function. */
+  /** The version of the machines that this process has, with its migration function. */
   readonly release: Omit<MachineRelease, 'machines'>;
   /** Default: the connection's clock, or else the system clock. */
   readonly clock?: Clock;
@@ -203,7 +203,7 @@ class InstanceProxy {
     return after;
   }
 
-  /** The instance was removed before this actor saw its final state. */
+  /** The snapshot for an instance that was removed before this actor saw its final state. */
   #removedSnapshot(before: AnyMachineSnapshot): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
     const error = new Error(
@@ -310,14 +310,14 @@ function emitLater(scope: AnyActorScope, event: EventObject): void {
   scope.defer(() => scope.emit(event as never));
 }
 
-/** Emitted when the actor has missed changes, with the state that follows the gap. */
+/** Emitted when the actor has missed changes, with the state to which it skipped. */
 export interface CompactedEvent {
   readonly type: '@compacted';
 }
 
 /**
- * Emitted by the actor whose event was rejected, or by all actors of the instance if a timer or an
- * activity sent the event.
+ * Reports a rejected event. It is emitted by the actor that sent the event, or by all actors of the
+ * instance if a timer or an activity sent it.
  */
 export interface RejectedEvent {
   readonly type: '@rejected';
@@ -353,8 +353,9 @@ function suppressUnhandledError(self: AnyActorScope['self']): void {
 }
 
 /**
- * Makes an error snapshot active. The actor learns of a failure from its subscription, once its
- * observers are attached, and the instance may have been retried since the snapshot was taken.
+ * Turns an error snapshot into an active one. The instance may have been retried since the snapshot
+ * was taken. If it is still failed, the actor's subscription reports that once its observers are
+ * attached.
  */
 function withoutError<S extends object>(snapshot: S): S {
   const { status } = snapshot as { readonly status?: string };
@@ -392,12 +393,15 @@ function toPersistedSnapshot(snapshot: AnyMachineSnapshot): Snapshot<unknown> {
   return Object.defineProperty(fields, 'toJSON', { value: toJSON }) as unknown as Snapshot<unknown>;
 }
 
-/** Converts a persisted snapshot of this release or the first, live or parsed from JSON. */
+/**
+ * Converts a persisted snapshot, as an object or parsed from JSON, to a packed state. Also accepts
+ * the format of this package's first release.
+ */
 function fromPersistedSnapshot(state: object): PackedState {
   const { children: _, historyValue, ...rest } = state as PersistedSnapshot;
   if (historyValue === undefined) return state as PackedState;
   const history = historyStateIds({ historyValue });
-  // Only a snapshot that never went through JSON has `toJSON`, and its values are unpacked.
+  // Only a snapshot that never went through JSON has `toJSON`. Its values still need packing.
   const values = Object.hasOwn(state, 'toJSON') ? packedValues(rest) : rest;
   return { ...rest, ...values, history } as PackedState;
 }

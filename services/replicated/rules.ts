@@ -27,7 +27,9 @@ export interface ReleaseAndRules {
   readonly rules: number;
 }
 
-/** Encodes both in one number. Under rules 1 it equals the version of the machines. */
+/**
+ * Encodes the machines' version and the rules in one number. Under rules 1 it is just the version.
+ */
 export function encodeRelease({ release, rules }: ReleaseAndRules): number {
   return (rules - 1) * versionsMax + release;
 }

@@ -1,4 +1,7 @@
-/** Divergence detection: the leader proposes its state digest, and a server that differs stops. */
+/**
+ * Divergence detection: the leader proposes its state digest, and a server whose own digest differs
+ * stops.
+ */
 
 import type { Office } from '../../actors/applying/leaderContext.js';
 import { CannotApply } from '../../actors/applying/stateMachine.js';

@@ -1,4 +1,4 @@
-/** Upgrades the log to a new version of the machines, if that can resolve every instance. */
+/** Upgrades the log to a new version of the machines, if it can resolve every instance's state. */
 
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';

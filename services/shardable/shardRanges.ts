@@ -1,6 +1,6 @@
 /**
- * Sets of shards as ranges, and their even assignment to groups. Ranges keep 16,384 shards as
- * compact as ten. All functions are pure, so every server computes the same assignment.
+ * Sets of shards as ranges, and their even assignment to groups. As ranges, 16,384 shards take no
+ * more space than ten. All functions are pure, so every server computes the same assignment.
  */
 
 /** A contiguous range of shards. Both ends are inclusive. */
@@ -131,7 +131,7 @@ function gapsBetween(ranges: readonly ShardRange[], count: number): readonly [nu
   return gaps;
 }
 
-/** Assigns the gaps, in order, to the groups that are below their quota. */
+/** Assigns the unassigned ranges, in order, to the groups that are below their quota. */
 function fillGaps(
   gaps: readonly (readonly [number, number])[],
   quotas: ReadonlyMap<string, number>,

@@ -44,7 +44,8 @@ export interface Shardable<C, R, Q = never, A = never>
   give(shards: Shards, from: Uint8Array | undefined, bytesMax: number): ShardPiece;
   /**
    * Returns the last shard of the longest prefix of `shards` that holds about `bytesMax` bytes.
-   * This keeps moves equally fast when shard sizes are skewed. If absent, moves are sized by count.
+   * Moves then take equally long even if shard sizes vary. If absent, moves are sized by shard
+   * count.
    */
   fit?(shards: Shards, bytesMax: number): number;
   /**
@@ -59,8 +60,8 @@ export interface Shardable<C, R, Q = never, A = never>
    */
   onlyReads?(command: C): boolean;
   /**
-   * Registers a listener, once. The machine must call it with the shards that change through the
-   * passage of time alone, such as by expiry, during the call that advances the time.
+   * Registers a listener; called only once. When time alone changes shards, such as by expiry, the
+   * machine must pass them to the listener during the call that advances the time.
    */
   whenAged?(listener: (shards: Shards) => void): void;
   /**

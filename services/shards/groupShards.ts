@@ -21,7 +21,7 @@ export interface ShardPlannerOptions {
 /**
  * Runs the shard controller's statechart deterministically in the planner group's log. The planner
  * is the first group. When it leaves or is lost, the first remaining group takes over, which is
- * possible because the newest configuration is the chart's entire state.
+ * possible because the newest configuration is the statechart's entire state.
  */
 export class ShardPlanner {
   readonly #options: ShardPlannerOptions;
@@ -145,7 +145,7 @@ export class GroupShards {
     return this.#table;
   }
 
-  /** The same object until the status changes. */
+  /** The group's shard status. Returns the same object until the status changes. */
   get status(): ShardStatus {
     return this.#status;
   }

@@ -13,7 +13,7 @@ export interface MoveContext {
 }
 
 export type MoveEvent =
-  /** Only the last chunk remains. It is sent with the request to decide. */
+  /** Only the last chunk remains. It is sent with the request to accept or reject the move. */
   | { readonly type: 'last' }
   | { readonly type: MoveResult }
   /** The response was lost or unintelligible. */
@@ -53,7 +53,7 @@ export const moveMachine = setup({
       on: {
         staged: { actions: ['countPiece', 'stage'] },
         last: { target: 'deciding', actions: 'countPiece' },
-        // The destination has already decided, for an earlier attempt.
+        // The destination already decided during an earlier attempt.
         taken: { target: 'ending', actions: 'noteVerdict' },
         refused: { target: 'ending', actions: 'noteVerdict' },
       },

@@ -1,8 +1,9 @@
 /**
- * Flow control for rebalancing: adapts how much is in flight to one destination, so that shards are
- * unavailable only briefly. A move costs a fixed commit latency plus a time that grows with its
- * data. A move fills one log entry or, if shard sizes are unknown, grows by shard count. Beyond
- * that size, several moves run in parallel.
+ * Flow control for rebalancing: adapts the window (the amount in flight to one destination), so
+ * that shards are unavailable only briefly. A move costs a fixed commit latency plus a time that
+ * grows with its data. One move carries a log entry's worth of data or, if shard sizes are unknown,
+ * an adaptive number of shards. When the window exceeds the largest move, several moves run in
+ * parallel.
  */
 import type { Shards } from '../shardable/shardRanges.js';
 
@@ -11,7 +12,9 @@ import type { Shards } from '../shardable/shardRanges.js';
  * limit, because a full garbage collection in either leader may use the rest.
  */
 const targetMs = 12;
-/** If commits alone exceed the target, the transfer may add this fraction of their latency. */
+/**
+ * If commit latency alone exceeds `targetMs`, the transfer may add this fraction of that latency.
+ */
 const latencyFraction = 0.5;
 
 /** Approximate size of a chunk, which is one entry in the destination's log, in bytes. */
@@ -24,7 +27,10 @@ interface SizeLimits {
   readonly max: number;
 }
 
-/** Just under one chunk: a second one costs a round trip, and a smaller one saves little. */
+/**
+ * The size of a move: just under one chunk. A second chunk would cost another round trip, and a
+ * smaller move would save little time.
+ */
 const moveBytes = chunkBytesMax * (7 / 8);
 const byteLimits: SizeLimits = { initial: moveBytes, min: moveBytes, max: moveBytes };
 const countLimits: SizeLimits = { initial: 16, min: 1, max: 1_024 };
@@ -44,7 +50,8 @@ export class MoveWindow {
   #window: number;
   /**
    * The minimum observed latencies of a local commit and of a destination response, in ms. Recent
-   * values would include the delay that moves cause, and so justify ever larger moves.
+   * latencies would be a bad baseline: they include the delay that moves cause, so moves would keep
+   * growing.
    */
   #minCommitMs = Number.POSITIVE_INFINITY;
   #minResponseMs = Number.POSITIVE_INFINITY;
@@ -72,7 +79,7 @@ export class MoveWindow {
     this.#minResponseMs = Math.min(this.#minResponseMs, ms);
   }
 
-  /** Adapts the window to a move that was decided in `decisionMs` and commits in `commitMs`. */
+  /** Adapts the window after a move whose decision took `decisionMs` and commit took `commitMs`. */
   recordMove(decisionMs: number, commitMs: number): void {
     this.recordResponse(decisionMs);
     this.#minCommitMs = Math.min(this.#minCommitMs, commitMs);
@@ -81,7 +88,7 @@ export class MoveWindow {
     const headroom = transferBudgetMs / Math.max(0.1, decisionMs + commitMs - fixedLatencyMs);
     const { min, max } = this.#limits;
     const { concurrency } = this;
-    // The window now grows by whole moves, so there must be time for one more.
+    // Moves are at their maximum size, so grow only if there is time for one more parallel move.
     if (this.#window >= max && headroom >= 1 && headroom < (concurrency + 1) / concurrency) return;
     const factor = Math.min(growthMax, Math.max(1 / shrinkageMax, headroom));
     const next = this.#window * (1 + (factor - 1) / concurrency);

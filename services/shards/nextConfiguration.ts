@@ -29,7 +29,9 @@ export type ShardsEvent =
   | (Shards & { readonly type: 'move'; readonly group: string })
   /** Updates the server addresses of the groups. */
   | { readonly type: 'locate'; readonly groups: ShardGroups }
-  /** Declares groups permanently lost. Shards that only they had restart empty elsewhere. */
+  /**
+   * Declares groups permanently lost. Shards with no surviving copy restart empty in other groups.
+   */
   | { readonly type: 'lose'; readonly groups: readonly string[] }
   /** Ends the recovery that began at configuration `seeking`, with each survivor's shards. */
   | {
@@ -114,7 +116,8 @@ function applyLeave(latest: ShardConfiguration, event: EventOf<'leave'>, count: 
     throw new Error(`${planner} cannot leave: no group would be left`);
   }
   const departing = Object.entries(latest.groups).filter(([name]) => !Object.hasOwn(groups, name));
-  // A standalone controller never learns that a group is drained, so cap the list.
+  // A standalone controller never learns that a group is drained, so cap the list of leaving
+  // groups.
   const leavingMax = planner === undefined ? groupsMax : Number.POSITIVE_INFINITY;
   const leaving = Object.fromEntries(
     [...Object.entries(latest.leaving ?? {}), ...departing].slice(-leavingMax),
@@ -188,7 +191,8 @@ function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Ch
   assertKnownGroups('emptied', event.groups, latest.leaving ?? {});
   const incarnations = event.groups.map((name) => [name, (latest.emptied?.[name] ?? 0) + 1]);
   const { anew } = latest;
-  // A new group that joins under the same name must not inherit these shards.
+  // Drop the recovered shards of drained groups: a new group of the same name must not inherit
+  // them.
   const ranges = anew?.ranges.filter(({ group }) => !event.groups.includes(group));
   return {
     leaving: except(latest.leaving, event.groups),
@@ -197,7 +201,9 @@ function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Ch
   };
 }
 
-/** Adds the groups that the successor did not know. Later queries reveal which shards they own. */
+/**
+ * Adds the groups that the new planner did not know. Later queries reveal which shards they own.
+ */
 function applyLearn(latest: ShardConfiguration, event: EventOf<'learn'>, count: number): Change {
   const { configuration: missed } = event;
   const { takeovers = [], groups, leaving, lost } = latest;

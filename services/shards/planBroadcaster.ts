@@ -1,7 +1,7 @@
 /**
- * Broadcasts the plan from the leader of the planner, or of the group that has just handed that
- * role over. Each group receives a plan once. While groups are leaving or a lost group is being
- * recovered, the broadcaster also polls all groups for their shards.
+ * Broadcasts the plan. It runs on the leader of the planner group, or of the group that has just
+ * handed that role over. Each group receives a plan once. While groups are leaving or a lost group
+ * is being recovered, the broadcaster also polls all groups for their shards.
  */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import type { Cancel } from '../../actors/time/clock.js';
@@ -52,8 +52,8 @@ export class PlanBroadcaster<C> {
   }
 
   /**
-   * Whether moves may start: every group has received the plan or failed to respond. If this group
-   * is then lost, the others know all groups that may own shards.
+   * Whether every group has received the plan or failed to respond. Moves wait for this, so that if
+   * this group is lost later, the others know all groups that may own shards.
    */
   get isBroadcastComplete(): boolean {
     return (
@@ -100,7 +100,10 @@ export class PlanBroadcaster<C> {
     return names.filter((name) => name !== this.#options.group);
   }
 
-  /** Includes lost groups, so that one that returns learns that it was declared lost. */
+  /**
+   * The groups to send the plan to. Includes lost groups, so that a returning one learns it was
+   * declared lost.
+   */
   #recipients(): readonly string[] {
     return [...this.#otherMembers(), ...Object.keys(this.#plan?.lost ?? {})];
   }

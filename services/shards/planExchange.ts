@@ -53,7 +53,7 @@ export class PlanExchange<C> {
       .then(onResult, () => onStatus());
   }
 
-  /** Whether a group kept its pre-takeover plan, because the new planner had missed part of it. */
+  /** Whether a group kept the old planner's plan, because the new planner had missed part of it. */
   #rejectsTakeover(theirs: ShardConfiguration, ours: ShardConfiguration): boolean {
     return (theirs.takeovers?.length ?? 0) < (ours.takeovers?.length ?? 0);
   }

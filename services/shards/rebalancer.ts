@@ -52,7 +52,7 @@ export class Rebalancer<C> {
     for (const stream of this.#streams.values()) stream.reconcile();
     const destinations = new Set(this.#shardsToMove().map(({ group }) => group));
     for (const destination of destinations) this.#startStreams(destination);
-    // The measurements will be stale by the next rebalance.
+    // Drop the flow-control windows: their measurements will be stale by the next rebalance.
     if (this.#streams.size === 0) this.#windows.clear();
   }
 
@@ -126,7 +126,7 @@ class MoveStream<C> {
   constructor(options: MoveStreamOptions<C>) {
     this.#options = options;
     const { clock } = options.office;
-    // Defer effects, so that nothing is sent while an entry is applied or the chart is in a step.
+    // Defer effects, so that nothing is sent while a log entry or a statechart step is in progress.
     const deferred = (run: () => void) => () => clock.defer(() => this.#isStopped || run());
     this.#actor = createActor(
       rebalanceMachine.provide({

@@ -5,7 +5,10 @@
 import type { ShardOrderOf, ShardVerdict } from './shardOrder.js';
 
 interface Source {
-  /** The source's incarnation. A later incarnation may be a new group with the same name. */
+  /**
+   * The source's incarnation: how often it has left and been drained. A later incarnation may be a
+   * new group with the same name.
+   */
   life: number;
   /** Low watermark: moves with lower ids have ended. */
   floor: number;
@@ -98,7 +101,10 @@ export class ShardArrivals {
     this.#sources.delete(group);
   }
 
-  /** Advances the source's low watermark. Undefined if the move or its incarnation has ended. */
+  /**
+   * Returns the state for the source group, after advancing its low watermark. Returns undefined if
+   * the move has ended or is from an earlier incarnation.
+   */
   #sourceOf({ from, life = 0, move, floor }: ShardOrderOf<'stage' | 'decide'>): Source | undefined {
     const existing = this.#sources.get(from);
     if (existing !== undefined && life < existing.life) return undefined;

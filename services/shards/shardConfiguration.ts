@@ -20,8 +20,8 @@ export interface ShardConfiguration {
   /** Permanently lost groups. If one returns, it serves no shards and receives none. */
   readonly lost?: ShardGroups;
   /**
-   * Set during recovery from a lost group, while the survivors report their shards: the number of
-   * the configuration that started the recovery. No move starts meanwhile.
+   * The number of the configuration that started the current recovery from a lost group. Set only
+   * while the surviving groups report their shards. No move starts meanwhile.
    */
   readonly seeking?: number;
   /**
@@ -31,12 +31,12 @@ export interface ShardConfiguration {
   readonly anew?: { readonly number: number; readonly ranges: readonly ShardRange[] };
   /**
    * Each group's incarnation: how often a group of this name has left and been drained. A group
-   * that rejoins under the name may be a new one, whose log indexes start again.
+   * that rejoins under the same name may be a new one, whose log indexes start over.
    */
   readonly emptied?: Readonly<Record<string, number>>;
   /**
-   * For each change of planner, after a departure or a loss: the number of the last configuration
-   * known from the previous planner.
+   * One element per change of planner (because it left or was lost): the number of the last
+   * configuration that is known from the previous planner.
    */
   readonly takeovers?: readonly number[];
 }

@@ -23,9 +23,9 @@ export interface ShardMoverOptions<C> {
   readonly machine: Pick<Shardable<C, unknown>, 'give'>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
-  /** Returns the current shard table, which restoring a snapshot replaces. */
+  /** Returns the current shard table. Restoring a snapshot replaces the table. */
   readonly table: () => Pick<ShardTable, 'open' | 'floor' | 'plan'>;
-  /** Whether a transaction has locked any of the shards, which may then still change. */
+  /** Whether a transaction has locked any of the shards. Locked shards may still change. */
   readonly isLocked: (shards: Shards) => boolean;
   /** Called when the destination has decided, before the entry that ends the move is committed. */
   readonly onDecided: (shards: Shards, isTaken: boolean) => void;
@@ -42,7 +42,7 @@ const attemptsPerTerm = 2 ** 20;
 
 const transferOf = ({ self }: { readonly self: object }) => getActorOwner(self) as Transfer<any>;
 
-/** Shared by all moves, because `provide` costs more than running the chart. */
+/** The statechart, shared by all moves because calling `provide` costs more than running it. */
 const machine = moveMachine.provide({
   actions: {
     stage: (step) => transferOf(step).stage(step.context.pieces),
@@ -125,12 +125,14 @@ class Transfer<C> {
     );
   }
 
-  /** Defers `run`, so that nothing is sent while an entry is applied or the chart is in a step. */
+  /**
+   * Defers `run`, so that nothing is sent while a log entry or a statechart step is in progress.
+   */
   #defer(run: () => void): void {
     this.#options.office.clock.defer(() => this.#isStopped || run());
   }
 
-  /** Called when the log has ended the move. */
+  /** Called when the entry that ends the move has been applied. */
   onEnded(): void {
     this.#sendEvent({ type: 'ended' });
     this.stop();

@@ -41,7 +41,9 @@ export type ShardOrder =
   | { readonly order: 'plan'; readonly event: ShardsEvent }
   /** Distributes a configuration, which the group adopts if it supersedes its own. */
   | { readonly order: 'follow'; readonly configuration: ShardConfiguration }
-  /** Publishes the address (`host:port`) of a server's Redis front end. Empty withdraws it. */
+  /**
+   * Publishes the address (`host:port`) of a server's Redis front end, or withdraws it if empty.
+   */
   | {
       readonly order: 'announce';
       readonly server: ServerId;
@@ -71,7 +73,7 @@ export type ShardVerdict =
   /** The group's status. Its plan may be newer than the one that was sent. */
   | { readonly verdict: 'followed'; readonly status: ShardStatus }
   | { readonly verdict: 'announced' }
-  /** There is no plan yet, so no other group needs the address. */
+  /** The address was not announced, because no shard plan exists yet and so no group needs it. */
   | { readonly verdict: 'notAnnounced'; readonly reason: string };
 
 /** The opcode of control commands. No other binary command may start with it. */

@@ -31,7 +31,10 @@ import {
 import type { MoveCommand, ShardOrderOf, ShardVerdict } from './shardOrder.js';
 import type { OpenMove } from './shardStatus.js';
 
-/** The table in snapshots. `gone`: redirect hints. `anew`: number of the last applied recovery. */
+/**
+ * The table as stored in snapshots. `gone` holds the redirect hints, and `anew` the configuration
+ * number of the last recovery that was applied.
+ */
 export interface PackedShardTable {
   readonly owned: readonly Shards[];
   readonly open: readonly OpenMove[];
@@ -199,7 +202,8 @@ export class ShardTable {
   #decide(command: ShardOrderOf<'decide'>, index: number): ShardVerdict {
     const { number, groups, seeking } = this.#plan;
     if (isGroupLost(this.#plan, command.from)) return { verdict: 'over' };
-    // A leaving group would have to pass the shards on, and recovery needs ownership to be stable.
+    // Reject shards while leaving (they would move again) or during recovery (owners must not
+    // change).
     const mayAccept = number === 0 || (Object.hasOwn(groups, this.#group) && seeking === undefined);
     return this.#arrivals.decide(command, (chunks) => {
       // This group may still own the shards, if its own move of them has not ended yet.
@@ -240,9 +244,9 @@ export interface RedirectContext {
 
 /**
  * Computes where to redirect requests for shards that a group does not own. In order of preference:
- * the previous hint, the owner in the previous plan, the owner in the new plan. That group can
- * redirect further. Incoming shards of unknown origin point to the planner, which has seen every
- * plan.
+ * the previous hint, the owner in the previous plan, the owner in the new plan. The chosen group
+ * may redirect again. Requests for incoming shards of unknown origin go to the planner, which has
+ * seen every plan.
  */
 function computeRedirectHints(
   shards: readonly ShardRange[],

@@ -68,9 +68,9 @@ export interface ShardLeaderOptions<C> {
   readonly machine: Pick<Shardable<C, unknown>, 'give' | 'fit'>;
   readonly codec: ShardCodec<C, unknown>;
   readonly neighbours: ShardNeighbours<C>;
-  /** Returns the current metadata, which restoring a snapshot replaces. */
+  /** Returns the current metadata. Restoring a snapshot replaces the metadata. */
   readonly shards: () => GroupShards;
-  /** Whether a transaction has locked any of the shards, which may then still change. */
+  /** Whether a transaction has locked any of the shards. Locked shards may still change. */
   readonly isLocked: (shards: Shards) => boolean;
 }
 
@@ -159,7 +159,9 @@ class Sharded<C, R, Q, A> {
   /** Fast path: the group owns every shard and none is migrating or locked, so skip all checks. */
   #servesAllShards: boolean;
   #leader: ShardLeader<C> | undefined;
-  /** Undefined on the fast path, where no read spans several groups. */
+  /**
+   * Tracks when each shard last changed. Undefined on the fast path, where no read spans groups.
+   */
   #changes: ShardChanges | undefined;
 
   constructor(machine: Shardable<C, R, Q, A>, options: ShardedOptions<C, R>) {
@@ -226,7 +228,7 @@ class Sharded<C, R, Q, A> {
     const machine = this.#machine;
     const { shardCount } = machine;
     const holder: ShardHolder = {
-      // No need to mark a change: a returning shard was marked when it was dropped.
+      // Do not mark the shards as changed: if this group had them before, `drop` marked them.
       take: (chunk, index) => machine.take(chunk, index),
       drop: (shards) => {
         this.#changes?.markRangeChanged(shards);
@@ -269,7 +271,7 @@ class Sharded<C, R, Q, A> {
     return { verdict: 'notBegun', reason: `shard ${shard} is locked by a transaction` };
   }
 
-  /** Applies a command and marks its `shards` as changed. Undefined means no change tracking. */
+  /** Applies a command and marks its `shards` as changed, unless `shards` is undefined. */
   #run(command: C, entry: AppliedEntry, shards: readonly number[] | 'all' | undefined): R {
     const machine = this.#machine;
     if (shards !== undefined && !machine.onlyReads?.(command)) this.#changes?.markChanged(shards);

@@ -45,7 +45,7 @@ export function withTable(
   };
 }
 
-/** Restores the output of {@link withTable}, split into chunks at arbitrary offsets. */
+/** Restores a snapshot that {@link withTable} wrote. Its chunks may be split at any offset. */
 export class ShardedRestoring implements IncrementalRestore {
   readonly #finish: (table?: PackedGroupShards) => void;
   readonly #state: IncrementalRestore;

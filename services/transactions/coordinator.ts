@@ -38,7 +38,7 @@ export interface CoordinatorOptions<C, R> {
   readonly clock: Clock;
   /** True for a recovery coordinator, which stores the results for the original one to fetch. */
   readonly isRecovery: boolean;
-  /** An undecided transaction that is still blocked after this time aborts, in ms (2,000). */
+  /** How long an undecided transaction may stay blocked before it aborts, in ms. Default: 2,000. */
   readonly lockTimeoutMs?: number | undefined;
   readonly onBlocked?: (() => void) | undefined;
   /** Called when the commit decision becomes known. Not called for an abort. */
@@ -61,7 +61,7 @@ const sendCommands = ({ self }: { readonly self: object }) =>
 const backOff = ({ self }: { readonly self: object }) =>
   (getActorOwner(self) as CoordinatorEffects).backOff();
 
-/** Shared by all coordinators, because `provide` costs more than running a transaction. */
+/** The statechart, shared by all coordinators because `provide` costs more than a transaction. */
 const machine = coordinatorMachine.provide({
   actions: {
     hold: sendCommands,
@@ -105,7 +105,9 @@ export class Coordinator<C, R> {
     this.#actor.stop();
   }
 
-  /** Defers `run`, so that nothing is sent while an entry is applied or the chart is in a step. */
+  /**
+   * Defers `run`, so that nothing is sent while a log entry or a statechart step is in progress.
+   */
   #defer(run: () => void): void {
     const round = ++this.#round;
     this.#options.clock.defer(() => {

@@ -47,7 +47,7 @@ export class LivenessProbe<C, R> {
     };
     const cancel = this.#clock.schedule(probeTimeoutMs, () => finish([...waiting][0]));
     for (const group of Array.from(waiting)) {
-      // A no-op entry, which only a quorum can commit.
+      // Probe with a no-op entry, which the group can commit only if it has a quorum.
       this.send(group, { order: 'run', commands: [] }, ({ verdict }) => {
         if (verdict !== 'decided') return finish(group);
         waiting.delete(group);

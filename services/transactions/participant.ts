@@ -34,7 +34,7 @@ type ParticipantRecord<C, R> =
 
 /** The transactions that this group takes part in and that share one first participant. */
 interface OriginState<C, R> {
-  /** That group's incarnation. A later incarnation may be a new group with the same name. */
+  /** The first participant's incarnation. A later one may be a new group with the same name. */
   readonly life: number;
   /** Low watermark: transactions with lower ids have finished. */
   floor: number;
@@ -207,7 +207,7 @@ export class Participant<C, R> {
     }
     const answers =
       existing === undefined ? undefined : this.#locks.resolve(existing.commands, isDone, entry);
-    // Record the outcome even if never prepared here, so that a late prepare takes no locks.
+    // Record the outcome even if no prepare has arrived, so that a late prepare takes no locks.
     known.set(transaction, { state: isDone ? 'done' : 'undone', answers });
     return { verdict: 'ended', answers };
   }
@@ -231,7 +231,10 @@ export class Participant<C, R> {
     return { verdict: 'closed', isDone, answers: allResults };
   }
 
-  /** Advances a first participant's low watermark. Undefined for an earlier incarnation. */
+  /**
+   * Returns the state for a first participant, after advancing its low watermark. Returns undefined
+   * if the command is from an earlier incarnation.
+   */
   #originOf({ from, life = 0, floor }: CommandOf<C, R, 'hold' | 'decide' | 'end'>) {
     const existing = this.#origins.get(from);
     if (existing !== undefined && life < existing.life) return undefined;

@@ -48,8 +48,9 @@ export type ReadOutcome<T> =
   | { readonly type: 'silent'; readonly group: string };
 
 /**
- * Backoff starts after the second attempt: 1, 2, 4, 8 ms. A locking read blocks all other locking
- * reads of its shards, so it is better to let a few transactions finish first.
+ * The maximum number of attempts. Backoff starts after the second: 1, 2, 4, 8 ms. Waiting for a few
+ * transactions to finish is better than falling back to a locking read, which blocks all other
+ * locking reads of its shards.
  */
 const attemptsMax = 6;
 const backoffMs = (attempt: number) => 2 ** (attempt - 2);

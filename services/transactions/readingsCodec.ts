@@ -1,4 +1,7 @@
-/** Encodes read validation as a state machine query: many readings, one boolean for each. */
+/**
+ * Encodes read validation as a state machine query: a list of read sets, each answered by a
+ * boolean.
+ */
 import type { ShardReading } from './shardChanges.js';
 
 export interface ReadingsCodec<Q, A> {
@@ -6,7 +9,7 @@ export interface ReadingsCodec<Q, A> {
   /** Decodes a validation query. Returns undefined for any other query. */
   readQuery(query: unknown): readonly ShardReading[] | undefined;
   answer(unchanged: readonly boolean[]): A;
-  /** Decodes a validation result. Returns undefined for any other, as from earlier releases. */
+  /** Decodes a validation result. Returns undefined for other results, e.g. from older releases. */
   readAnswer(result: unknown): readonly boolean[] | undefined;
 }
 

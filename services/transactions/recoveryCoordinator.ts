@@ -1,4 +1,6 @@
-/** Finishes, on the first participant's leader, transactions whose coordinator is dead or slow. */
+/**
+ * Finishes transactions whose coordinator is dead or slow. Runs on the first participant's leader.
+ */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import { SequenceMap } from '../../actors/pending/sequenceMap.js';
 import type { Cancel } from '../../actors/time/clock.js';
@@ -20,7 +22,7 @@ export interface RecoveryCoordinatorOptions<C, R> {
   readonly group: string;
   readonly codec: TransactionCodec<C, R>;
   readonly neighbours: GroupExecutor<C>;
-  /** Returns the current participant state, which restoring a snapshot replaces. */
+  /** Returns the current participant state. Restoring a snapshot replaces that state. */
   readonly participant: () => Participant<C, R>;
   readonly isLost: (group: string) => boolean;
 }

@@ -9,18 +9,18 @@ import { type GroupExecutor, RecoveryCoordinator } from './recoveryCoordinator.j
 import type { TransactionCodec } from './transactionCodec.js';
 import type { ParticipantResult } from './transactionCommand.js';
 
-/** A lock of this age, in ms, prevents a move of its shard from starting. */
+/** A shard that has been locked for this long, in ms, cannot start to move. */
 const lockAgeMaxMs = 500;
 
 export interface ShardTransactionsOptions<C, R> {
   readonly group: string;
   readonly machine: Pick<Shardable<C, R>, 'shardsOf' | 'onlyReads' | 'refuses' | 'apply' | 'tick'>;
-  /** Undefined disables transactions. */
+  /** The codec for protocol commands. If undefined, transactions are disabled. */
   readonly codec: TransactionCodec<C, R> | undefined;
   readonly neighbours: GroupExecutor<C>;
   /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   readonly redirectFor: (shard: number) => ShardObjection | undefined;
-  /** This group's incarnation: how often it has left and been emptied. Undefined means 0. */
+  /** This group's incarnation: how often it has left and been drained. Undefined means 0. */
   readonly incarnation: () => number | undefined;
 }
 

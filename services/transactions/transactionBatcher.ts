@@ -24,7 +24,7 @@ export interface BatchableOptions<C, R>
 /** A queue is in batch mode while its average batch has at least this many transactions. */
 const batchModeLengthMin = 4;
 
-/** Limits on a batch, which servers apply without yielding. */
+/** Limits on the size of a batch, because servers apply a whole batch without yielding. */
 const batchLengthMax = 1_000;
 const batchBytesMax = 256 * 1024;
 

@@ -14,7 +14,7 @@ export interface TransactionPart<C> {
 export interface TransactionRecord<C> {
   /** The transaction id: the index of its `begin` entry in the first participant's log. */
   readonly transaction: number;
-  /** The first participant's incarnation: how often it has left and been emptied. Default: 0. */
+  /** The first participant's incarnation: how often it has left and been drained. Default: 0. */
   readonly life?: number | undefined;
   /** When the transaction began, in log time (ms since 1970). */
   readonly at?: number | undefined;

@@ -48,7 +48,7 @@ export function hasAssignableTask({ again, next, tasks }: JobContext): boolean {
   return again.length > 0 || next < tasks.length;
 }
 
-/** Whether a task can be assigned that no worker is running. */
+/** Whether there is an assignable task that no worker is running. */
 export function hasUnattendedTask(context: JobContext): boolean {
   return context.next < context.tasks.length || unattendedRetry(context) !== undefined;
 }
@@ -68,7 +68,7 @@ function nextRetry(context: JobContext): number | undefined {
   );
 }
 
-/** Assigns a requeued or new task to a worker, unless it has one or none is available. */
+/** Assigns a requeued or new task to a worker, unless it already has one or none is available. */
 export function assignTask(context: JobContext, worker: string): Partial<JobContext> {
   const { plan, again, tasks, attempts, reissues } = context;
   if (attemptOf(context, worker) !== undefined || !hasAssignableTask(context)) return context;
@@ -93,10 +93,10 @@ export function assignTask(context: JobContext, worker: string): Partial<JobCont
   };
 }
 
-/** Makes an attempt the winner of its task. */
+/** Completes a task: the attempt with this token wins, so later stages read its files. */
 export function completeAttempt(context: JobContext, token: number): Partial<JobContext> {
   const { task, leftOut } = context.attempts.find((attempt) => attempt.token === token)!;
-  // An attempt that started before a record was skipped has processed that record.
+  // Unlist records that were skipped after this attempt started, because it did process them.
   let kept = 0;
   const skipped = context.skipped.filter((item) => item.task !== task || kept++ < leftOut);
   return { ...finishTask(context, task, token), skipped };

@@ -24,8 +24,8 @@ import { JobRefused } from './jobRefused.js';
 const ownerFileName = 'owner';
 
 /**
- * The process that owns a local job's folder, recorded so that others can clean up after a kill. A
- * pid is only meaningful on one machine, boot and pid namespace, so the record includes them.
+ * The process that owns a local job's folder, recorded so that others can clean up if it is killed.
+ * A pid is only meaningful for one machine, boot and pid namespace, so the record includes them.
  */
 interface JobOwner {
   /** The host name, boot id and pid namespace in which `pid` is meaningful. */
@@ -111,7 +111,7 @@ export function makeJobFolder({ path: folder }: JobFolder, isLocal: boolean): vo
   if (isLocal) claimJobFolder(folder);
 }
 
-/** Creates one level at a time: a recursive `mkdir` hangs on some file systems. */
+/** Creates a folder one level at a time: a recursive `mkdir` hangs on some file systems. */
 function makeFolder(folder: string): void {
   if (existsSync(folder)) return;
   makeFolder(path.dirname(folder));
@@ -139,7 +139,7 @@ export function discardJobFolder(plan: Pick<JobPlan, 'outFolder'>, name: string)
   }
 }
 
-/** Retries, because writes that were in flight during the rename may still create files. */
+/** Removes a folder, with retries: writes that began before its rename may still create files. */
 function remove(folder: string): void {
   for (let retriesLeft = 3; ; retriesLeft--) {
     try {
@@ -189,7 +189,7 @@ function occupiedError(folder: string, owner: JobOwner | undefined): JobRefused 
   );
 }
 
-/** Best effort: another process may be removing the folder, and it blocks no job. */
+/** Removes a folder, ignoring errors: another process may be removing it, and it blocks no job. */
 function removeIfPossible(folder: string): void {
   try {
     remove(folder);
@@ -203,7 +203,7 @@ export function listFolder(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch {
-    // The folder does not exist yet, or the error is reported when it is written.
+    // The folder does not exist yet. Any other error is reported when the folder is written to.
     return [];
   }
 }

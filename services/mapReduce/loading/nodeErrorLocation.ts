@@ -22,9 +22,7 @@ export function withErrorLocations(perform: Perform): Perform {
   };
 }
 
-/**
- * Appends the location in user code to an error's message. Without one, returns the error as is.
- */
+/** Appends the location in user code to an error's message, if the error has such a location. */
 export function addErrorLocation(error: unknown): unknown {
   const location = error instanceof Error ? userCodeLocation(error) : undefined;
   if (location === undefined) return error;

@@ -28,8 +28,8 @@ export interface JobsConnection extends ActorConnection {
 
 /**
  * Creates a client that connects on its first request. If no server responds in time, the
- * `RaftError` gives the reason for each. Throws {@link JobRefused} for invalid options. Requests
- * reject with it if the cluster runs a different state machine.
+ * `RaftError` gives the reason for each server. Throws {@link JobRefused} for invalid options.
+ * Requests also reject with `JobRefused` if the cluster runs a different state machine.
  */
 export function connectTo(entrance: Entrance): JobsConnection {
   const port = portOf(entrance);

@@ -66,7 +66,7 @@ export async function resolveInputFiles(
   return combineSmallFiles(parts, countMax, splitBytes);
 }
 
-/** Several tasks per worker, so that faster workers can take more. */
+/** How many tasks to combine small files into: several per worker, so faster ones can take more. */
 function combinedTaskCount(): number {
   return Math.max(combinedTasksMin, 4 * defaultWorkerCount());
 }
@@ -126,7 +126,10 @@ async function filesOf(
   return files.map((file) => [file, file]);
 }
 
-/** Like Hadoop, skips hidden names and those such as `_SUCCESS` and `_temporary`. */
+/**
+ * Lists a folder's files. Like Hadoop, skips hidden names and names such as `_SUCCESS` and
+ * `_temporary`.
+ */
 function filesIn(folder: string): string[] {
   const entries = readOrReject(folder, () => readdirSync(folder)).sort();
   return entries.flatMap((entry) => {
@@ -173,7 +176,7 @@ async function assertSupportedContents(file: string, description: InputDescripti
     await contents.next();
     await contents.return(undefined);
   } catch (error) {
-    // Damage is left to the map task, so that the job can skip the file.
+    // Let the map task report a damaged file, so that the job can skip it.
     if (error instanceof JobRefused) throw error;
   }
 }

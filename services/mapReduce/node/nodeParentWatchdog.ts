@@ -1,13 +1,15 @@
 /**
- * Kills a worker process when its parent dies. A map function that never returns blocks the main
- * thread, so a watchdog thread does the polling.
+ * Kills a worker process when its parent dies. A separate watchdog thread polls the parent, because
+ * a map function that never returns blocks the main thread.
  */
 import { Worker } from 'node:worker_threads';
 
 /** The watchdog's poll interval, in ms. */
 const pollMs = 1_000;
 
-/** The watchdog's source. The parent is gone if the process was reparented or its pid is free. */
+/**
+ * The watchdog's code. The parent is gone if this process has a new parent or the pid is unused.
+ */
 const watchdogSource = `
   const process = require('node:process');
   const { workerData: parent } = require('node:worker_threads');

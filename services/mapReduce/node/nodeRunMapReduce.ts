@@ -25,7 +25,7 @@ export interface MapReduceOptions extends JobRequest {
   readonly cluster?: Entrance | undefined;
   /** The number of worker processes. Default: one per processor, or 0 if a cluster is given. */
   readonly workers?: number | undefined;
-  /** The approximate size of each worker's buffer for pairs, in bytes. Default: 64 MiB. */
+  /** The approximate size of each worker's key-value buffer, in bytes. Default: 64 MiB. */
   readonly memoryBytes?: number | undefined;
   /** Called with the progress after each change, and once a second. */
   readonly onProgress?: ((progress: JobProgress) => void) | undefined;

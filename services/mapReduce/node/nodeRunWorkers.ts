@@ -1,6 +1,6 @@
 /**
- * A pool of workers for a cluster. Each worker runs its tasks in a child process, which isolates it
- * from the app. A process that crashes or hangs is replaced.
+ * A pool of workers for a cluster. Each worker runs its tasks in a child process, so that the app
+ * cannot crash or block the worker itself. A process that crashes or hangs is replaced.
  */
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
@@ -23,7 +23,7 @@ export interface RunWorkersOptions {
   readonly cluster: Entrance;
   /** The number of worker processes, up to 256. */
   readonly workers: number;
-  /** The approximate size of each worker's buffer for pairs, in bytes. Default: 64 MiB. */
+  /** The approximate size of each worker's key-value buffer, in bytes. Default: 64 MiB. */
   readonly memoryBytes?: number | undefined;
   /** Kills the workers, even during a task. */
   readonly signal: AbortSignal;

@@ -77,7 +77,7 @@ function assertTextOptions({ encoding, separator = ' ' }: JobRequest): void {
 
 /**
  * Rejects an output folder that contains any output file, even one that this job would not
- * overwrite: a reader would take the outputs of two jobs for one.
+ * overwrite: a reader would mistake the outputs of two jobs for those of a single job.
  */
 function assertNoOutputs({ outFolder }: JobPlan): void {
   const name = listFolder(outFolder).find(isOutputName);
@@ -109,7 +109,7 @@ export async function submit(
     const folder = new JobFolder(outFolder, name);
     runOrReject(`the folder ${outFolder} cannot be written`, () => makeJobFolder(folder, isLocal));
     if (!isLocal) for (const line of await clearEnded(connection, outFolder)) onCleared(line);
-    // This job's folder already exists, so two concurrent submissions see each other.
+    // This job's folder was created first, so two concurrent submissions detect each other.
     for (const line of clearOutFolder(outFolder, name)) onCleared(line);
     await post(connection, plan, name, signal);
   } catch (error) {
@@ -143,7 +143,7 @@ async function post(
   try {
     await boardAt(connection).execute({ type: 'post', job: name }, { signal });
   } catch (error) {
-    // The post may have succeeded anyway, so cancel the job to avoid wasted work.
+    // The job may have reached the board despite the error, so cancel it to avoid wasted work.
     await job.execute({ type: 'cancel' }, { timeoutMs: 1_000 }).catch(() => {});
     throw error;
   }

@@ -39,8 +39,8 @@ export interface RunWorkerOptions {
 }
 
 /**
- * Delays in ms: before a failed request is retried, and the longest waits for a change while jobs
- * have no available task and while the board is empty.
+ * Delays in ms. `retry`: before a failed request is retried. `idle`: the longest wait for a change
+ * while no job has an available task. `empty`: the same while the board is empty.
  */
 const delaysMs = { retry: 200, idle: 1_000, empty: 10_000 } as const;
 
@@ -78,8 +78,8 @@ function isAnyPosted({ context }: SnapshotFrom<Board>): boolean {
 }
 
 /**
- * Works on the first job that has an unattended task, and returns whether there was any work.
- * Timed-out tasks come last, because a task that hangs one worker may hang this one too.
+ * Works on the first job with a task that no worker is running, and returns whether there was any
+ * work. Timed-out tasks come last, because a task that hangs one worker may hang this one too.
  */
 async function workOnNextJob(
   jobs: readonly string[],
@@ -100,12 +100,15 @@ async function workOnNextJob(
   return false;
 }
 
-/** Jobs are submitted before they are posted, so one without a plan ended long ago. */
+/**
+ * Whether a listed job has ended. A job gets its plan before it is listed on the board, so one
+ * without a plan ended long ago.
+ */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }
 
-/** Runs one task. Continues with more only for the first job, since earlier jobs have priority. */
+/** Runs one task, or several if the job is first on the board: earlier jobs have priority. */
 async function runTasks(
   jobName: string,
   isFirst: boolean,

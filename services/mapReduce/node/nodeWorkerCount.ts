@@ -2,7 +2,7 @@
 import { availableParallelism } from 'node:os';
 import { type CgroupFileReader, lowestCgroupLimit } from '../../nodeControlGroups.js';
 
-/** The maximum per command or call, because each process needs its own memory. */
+/** The most workers that one command or call may start. Each process needs its own memory. */
 export const workersMax = 256;
 
 /** The default for a local job: one worker per processor, limited by the CPU quota. */

@@ -15,14 +15,14 @@ import type { TaskReport, TaskRequest } from './nodeTaskProgram.js';
 const programPath = fileURLToPath(new URL('./nodeTaskProgram.js', import.meta.url));
 
 /**
- * A worker collects garbage after each task and keeps its young generation small (24 MiB). The
- * collector is single-threaded, because other workers use the other processors.
+ * Node flags that let a worker collect garbage after each task and keep its young generation small
+ * (24 MiB). The collector is single-threaded, because other workers use the other processors.
  */
 const memoryFlags = ['--expose-gc', '--max-semi-space-size=8', '--single-threaded-gc'];
 /**
- * glibc returns large blocks to the kernel at once, and allocating them again costs a quarter of a
- * worker's time. These thresholds keep enough memory for one split, as bytes and as a string. The
- * tunable requests 2 MiB pages if available.
+ * Environment variables that tune glibc. By default it returns large blocks to the kernel at once,
+ * and allocating them again costs a quarter of a worker's time. These thresholds keep enough memory
+ * for one split, as bytes and as a string. `GLIBC_TUNABLES` requests 2 MiB pages if available.
  */
 const memoryVariables = {
   MALLOC_MMAP_THRESHOLD_: `${24 * 1024 * 1024}`,

@@ -1,10 +1,10 @@
 /**
  * Tracks the input record that a map function is processing, so that a failure can be attributed to
- * it. A failure while there is no current record is not blamed on any.
+ * it. If there is no current record, a failure is not attributed to any record.
  */
 import type { ByteRange } from '../job/jobPlan.js';
 
-/** Called on each change, with undefined while there is no current record. */
+/** Called whenever the current record changes. Receives undefined if there is none. */
 export type RecordListener = (record: ByteRange | undefined) => void;
 
 export class CurrentRecord {

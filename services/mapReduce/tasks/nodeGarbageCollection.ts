@@ -15,8 +15,8 @@ export function collectGarbage(): void {
 }
 
 /**
- * Counts bytes read from runs, and collects periodically. In a merge of many runs, the data lives
- * long enough to be promoted to the old generation, which V8 rarely collects.
+ * Counts the bytes read from sorted runs, and collects garbage periodically. In a merge of many
+ * runs, the data lives long enough to be promoted to the old generation, which V8 rarely collects.
  */
 export function collectAfterReading(bytes: number): void {
   readBytes += bytes;
@@ -27,7 +27,8 @@ const retainedInstances = new Map<unknown, object>();
 
 /**
  * Retains the latest instance of each class. V8 discards a class's optimized code when its last
- * instance is collected, which would happen after every task. The instance must be small by then.
+ * instance is collected, which would happen after every task. The instance must be small once its
+ * task has ended.
  */
 export function retainForJit<T extends object>(instance: T): T {
   retainedInstances.set(instance.constructor, instance);

@@ -1,10 +1,10 @@
 /**
- * A worker's "last gasp": the record that its process was on when it died.
+ * A worker's "last gasp": a note of the input record that its process was mapping when it died.
  *
- * In the MapReduce paper (§4.6) a signal handler sends it, but no handler runs for `process.exit`
- * or `SIGKILL`. So the worker writes each record's range, before mapping it, to a file that its
- * parent has opened. That costs a system call per record, and is done only for a task that has
- * failed before. The file is unlinked, so it disappears with both processes.
+ * In the MapReduce paper (§4.6) a signal handler sends this note, but no handler runs for
+ * `process.exit` or `SIGKILL`. So the worker writes each record's range, before mapping it, to a
+ * file that its parent has opened. That costs a system call per record, and is done only for a task
+ * that has failed before. The file is unlinked, so it disappears with both processes.
  */
 import { randomUUID } from 'node:crypto';
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
@@ -23,7 +23,7 @@ export const lastGaspDescriptor = 4;
 /** Three float64 values: the token, and the record's start and end. */
 const lastGaspBytes = 24;
 
-/** The worker's side, which writes the current record. */
+/** Writes the current input record to a file, so that the parent can read it after a crash. */
 export class LastGasp {
   readonly #descriptor: number;
   readonly #bytes = new Uint8Array(lastGaspBytes);
@@ -49,7 +49,7 @@ export class LastGasp {
 
 const noRecord: LastRecord = { token: 0, from: 0, to: 0 };
 
-/** The parent's side, which creates the file and reads it after the worker has exited. */
+/** The parent's side of that file: creates it, and reads it after the worker has exited. */
 export class LastGaspFile {
   /** The descriptor to pass to the worker, or `'ignore'` if the file could not be created. */
   readonly descriptor: number | 'ignore' = openUnlinkedFile();

@@ -3,9 +3,10 @@
  * `await` would silently drop pairs.
  *
  * A call that started nothing asynchronous is finished when it returns. For other calls, garbage
- * collection decides: code that may still emit retains the call's `emit`, and pending work retains
- * its async context. Only a call with both is waited for, because an app may legitimately keep
- * `emit` in a variable, or a connection for the next call.
+ * collection shows whether they are finished: code that may still emit retains the call's `emit`,
+ * and pending work retains its async context. The task waits for a call only while both are
+ * retained, because an app may legitimately keep `emit` in a variable, or keep a connection open
+ * for the next call.
  */
 
 import { AsyncLocalStorage, createHook } from 'node:async_hooks';
@@ -50,7 +51,7 @@ export class MapCalls {
       const adding = detector.during(() =>
         context.run(callContext, () => emitReturnedPairs(map(emit), emit)),
       );
-      // Close a synchronous call at once: an `await` could let a late emit slip through.
+      // Do not await a synchronous call: it could emit late, unnoticed, before `close` runs.
       if (adding !== undefined) await adding;
     } finally {
       close();
@@ -132,7 +133,7 @@ function forceCollection(): void {
   collectGarbage();
 }
 
-/** Emits the pairs that a map function returned, synchronously unless they are asynchronous. */
+/** Emits the pairs that a map function returned. Only an asynchronous result yields a promise. */
 function emitReturnedPairs(returned: MapAnswer<Json>, emit: Emit<Json>): Promise<void> | undefined {
   if (returned === undefined) return undefined;
   if (Symbol.iterator in returned) {

@@ -62,7 +62,7 @@ export class MapBuffer extends PairBuffer {
   }
 }
 
-/** With a smaller buffer than this, in bytes, garbage is not collected after each spill. */
+/** Garbage is collected after each spill only if the buffer has at least this many bytes. */
 const collectAfterSpillBytesMin = 4 * 1024 * 1024;
 
 /** The resources that a task runs with. */
@@ -131,7 +131,10 @@ async function writeMerged(
   });
 }
 
-/** Writes a last gasp only after an earlier failure, because it costs a system call per record. */
+/**
+ * Creates the tracker of the current record. It reports records to the parent only if the task has
+ * failed before, because that costs a system call per record.
+ */
 function createCurrentRecord({ token, isCareful }: Assignment, lastGasp?: LastGasp): CurrentRecord {
   if (lastGasp === undefined || !isCareful) return new CurrentRecord();
   return new CurrentRecord((range) => {
@@ -176,7 +179,7 @@ async function mapInput(assignment: Assignment, context: MapContext): Promise<vo
     const { range } = context.record;
     if (range === undefined) throw error;
     if (parts === undefined || plan.isSkipping) throw new RecordFailure(error, range);
-    // The job's message only names the task, so add the file.
+    // The job's error message names only the task, so add the file.
     const location = formatLocation(locateRange(plan, task, range));
     throw new Error(`${location}: ${errorMessageOf(addErrorLocation(error))}`, { cause: error });
   } finally {
@@ -202,7 +205,7 @@ async function mapParts(
     }
     if (leftOut.some((range) => range.from === from)) continue;
     context.record.set(from, to);
-    // The whole file is the record, so lines are tracked separately and ignored.
+    // The whole file counts as one record, so give its lines a separate tracker that is ignored.
     const fileContext = { ...context, record: new CurrentRecord() };
     if (isEncoded === true) await mapEncoded(part, assignment, fileContext);
     else await mapSplit({ name, split }, assignment, fileContext);

@@ -1,4 +1,4 @@
-/** Multi-pass merging: reduces any number of run files to few enough to be open at once. */
+/** Multi-pass merging: merges sorted run files until the rest can all be open at once. */
 import { rmSync } from 'node:fs';
 import { mergeRuns } from './mergeRuns.js';
 import { writeRun } from './nodeRunFile.js';

@@ -7,12 +7,13 @@ import { syncFolder } from './nodeRunFile.js';
 
 /**
  * Publishes the winning attempts' outputs. Idempotent, so it can finish another worker's attempt.
- * Rejects, moving nothing, if a foreign file occupies an output path.
+ * Rejects, moving nothing, if another program's file occupies an output path.
  */
 export async function publish({ reduces }: Assignment, folder: JobFolder): Promise<void> {
   reduces.forEach((token, reduce) => {
     const output = folder.output(reduce);
-    // The order of checks matters: after a concurrent worker's rename, the source is gone.
+    // Check the output first: if another worker has just renamed the source to it, the source is
+    // gone.
     if (existsSync(output) && existsSync(folder.attemptOutput(reduce, token))) {
       throw new Error(`${output} was created by another program and is not overwritten`);
     }

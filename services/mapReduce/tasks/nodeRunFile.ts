@@ -32,7 +32,7 @@ export class RunFile {
     if (this.#length >= bufferLength) this.#flush();
   }
 
-  /** Writes pairs and flushes, because a thousand files may be open at once. */
+  /** Writes pairs and flushes them to save memory: a thousand files may be open at once. */
   writePairs(entries: Iterable<KeyValues>): void {
     for (const entry of entries) this.write(pairLine(entry));
     this.#flush();

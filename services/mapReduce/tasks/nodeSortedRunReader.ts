@@ -43,7 +43,7 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   try {
     for (let hasMore = true; hasMore; ) {
       hasMore = buffer.read();
-      // Also at the end of the input, because lines may be buffered after a long one.
+      // Do this even at the end of the input: lines that follow a long line may still be buffered.
       const text = buffer.takeThroughLast(lineEnd);
       for (let from = 0; from < text.length; ) {
         const end = text.indexOf('\n', from);
@@ -70,7 +70,7 @@ function* longLine(buffer: ReadBuffer): Generator<KeyValues> {
       return (values ??= buffer.takeLine());
     },
   };
-  // A late reader gets an empty string, not the values of another line.
+  // From now on, unread `values` are an empty string, not the values of a later line.
   values ??= buffer.skipLine();
 }
 

@@ -95,7 +95,10 @@ export async function streamReduce(
   await flush(output);
 }
 
-/** Splits lines as for files: Unicode line separators, for example, do not end a line. */
+/**
+ * Splits a stream into lines by the same rules as files: Unicode line separators, for example, do
+ * not end a line.
+ */
 async function* linesFrom(input: AsyncIterable<Uint8Array>): AsyncGenerator<readonly string[]> {
   const splitter = new LineSplitter({ name: 'the input' });
   const checked = (line: string): string => {

@@ -19,8 +19,9 @@ export class SeenKeys {
   }
 
   /**
-   * Records the start of a key's lines. Throws if the key has occurred before. Only some hundred
-   * thousand keys are remembered, but a locale-aware sort separates equal keys much sooner.
+   * Records the start of a key's lines. Throws if the key has occurred before. Only the last few
+   * hundred thousand keys are remembered. That suffices for the mistakes of a locale-aware sort,
+   * which leaves far fewer keys between two equal ones.
    */
   add(key: string): void {
     if (this.#latest.has(key) || this.#earlier.has(key)) throw repeatedKeyError(key);

@@ -34,7 +34,7 @@ const freeChunks: Chunk[] = [];
 export class ValueChains {
   readonly #chunks: Chunk[] = [];
   readonly #encoder = new TextEncoder();
-  /** Empty between batches, so concurrent readers can share it. */
+  /** Builds the text of a batch. It is empty between batches, so all readers can share it. */
   readonly #text = new TextBuilder();
   /** The address of the next record, in words. */
   #end = 0;

@@ -11,8 +11,8 @@ export interface ActivityCall<I = unknown> {
   readonly signal: AbortSignal;
   /**
    * A fencing token, higher for each run of an instance's activity than for all earlier runs. A
-   * resource that rejects tokens lower than the highest it has seen is safe from deposed leaders. 0
-   * outside a cluster.
+   * resource that rejects tokens lower than the highest it has seen is safe from deposed leaders.
+   * Outside a cluster the token is 0.
    */
   readonly token: number;
 }

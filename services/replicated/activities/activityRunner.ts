@@ -120,7 +120,7 @@ export class ActivityRunner {
     if (numbers.length === 0) return;
     for (const number of numbers) this.#claimsInFlight.add(number);
     this.#leaderContext.propose({ duty: 'claim', numbers }, () => {
-      // Any activity that was not granted has been cancelled, or the proposal was lost.
+      // If an activity has not started by now, it was cancelled or the proposal was lost.
       for (const number of numbers) this.#claimsInFlight.delete(number);
       this.#scheduleClaim();
     });
@@ -182,7 +182,10 @@ export function findPendingActivity(
   return { instance, activity: instance.activities.find((other) => other.number === number)! };
 }
 
-/** Claims activities for `term` and returns them, except those ended or already claimed in it. */
+/**
+ * Claims activities for `term` and returns them. Skips those that have ended or are already claimed
+ * in that term.
+ */
 export function claimActivities(
   store: InstanceStore,
   numbers: readonly number[],

@@ -11,7 +11,10 @@ export type SystemCommand =
   | {
       readonly duty: 'upgrade';
       readonly release: number;
-      /** The change number up to which all instances were checked; absent if they were not. */
+      /**
+       * The change number up to which instances were checked for compatibility; absent if
+       * unchecked.
+       */
       readonly since?: number;
     }
   | OperatorCommand;

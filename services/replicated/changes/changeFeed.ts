@@ -1,11 +1,14 @@
-/** Serves long polls: an instance's changes after a version, or its state if they were dropped. */
+/**
+ * Serves long polls. A response holds an instance's changes after a given version, or its current
+ * state if those changes are no longer buffered.
+ */
 import { parseState } from '../packing/packedState.js';
 import type { InstanceChanges, InstanceQuery, ReleaseTag } from '../state/instanceCommand.js';
 import type { InstanceStore } from '../state/instanceStore.js';
 import { type Change, ChangeRing } from './changeRing.js';
 import type { InstanceUpdate, Unsubscribe } from './watchable.js';
 
-/** `getUpdate` builds the update lazily. */
+/** Called when an instance changes. `getUpdate` builds the update on demand. */
 export type ChangeListener = (version: number, getUpdate: () => InstanceUpdate) => void;
 
 /** The registry of change listeners by address, and the buffer of recent changes. */
@@ -127,7 +130,7 @@ export class ChangeFeed {
     const recent = watchers.recent.after(address, after);
     if (recent === undefined) return this.#currentState(address);
     const { changes, isTruncated } = recent;
-    // One tag fits all changes, because an upgrade resets the buffer.
+    // All buffered changes have the same `releaseTag`, because an upgrade resets the buffer.
     const version = isTruncated ? changes.at(-1)!.version : store.version;
     return { version, changes, ...releaseTag };
   }

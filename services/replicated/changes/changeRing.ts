@@ -66,7 +66,10 @@ export class ChangeRing {
       this.#dropOldest();
   }
 
-  /** Returns up to about 1 MiB of changes after `version`, in order; undefined after a gap. */
+  /**
+   * Returns up to about 1 MiB of an instance's changes after `version`, in order. Returns undefined
+   * if some of them may have been dropped.
+   */
   after(address: string, version: number): ChangeBatch | undefined {
     if (version < this.#retainedAfter) return undefined;
     const changes: InstanceChange[] = [];

@@ -118,7 +118,8 @@ class UpdateQueue {
     if (this.#isClosed || update.version <= this.#version) return;
     this.#version = update.version;
     const { isCompacted, ...withoutFlag } = update;
-    // Skip updates for an instance that does not exist yet. A new subscriber has missed nothing.
+    // Skip updates for an instance that does not exist yet. The first update delivered is never
+    // marked as compacted, because a new subscriber has missed nothing.
     if (update.state === undefined && !this.#instanceExists) return;
     const toDeliver = this.#instanceExists && isCompacted === true ? update : withoutFlag;
     this.#instanceExists = update.state !== undefined;

@@ -13,7 +13,7 @@ export interface InstanceUpdate extends ReleaseTag {
   readonly state: PackedState | undefined;
   /** The events that the step emitted. */
   readonly emitted: readonly EventObject[];
-  /** An event from a timer or an activity on which the machine threw. */
+  /** Set if the machine threw on an event from a timer or an activity: the event and the error. */
   readonly rejected?: { readonly event: unknown; readonly error: Error } | undefined;
   /** Set if changes before this one may have been skipped. */
   readonly isCompacted?: true;

@@ -74,7 +74,7 @@ export type Packed =
   | readonly Packed[]
   | { readonly [name: string]: Packed };
 
-/** Maximum nesting depth. Deeper values could overflow the stack on some servers only. */
+/** Maximum nesting depth. A deeper value could overflow the stack on one server but not another. */
 export const depthMax = 100;
 
 /** Thrown, with its path and a remedy, for a value that cannot be packed or unpacked. */
@@ -198,7 +198,10 @@ function assertDepth(path: string, depth: number, max: number): void {
   throw new NotPackable(`${path.slice(0, 60)}…`, problem);
 }
 
-/** Packed values nest deeper: a Map becomes an object with an array of pairs. */
+/**
+ * The depth limit for packed values. They nest deeper: a Map becomes an object with an array of
+ * pairs.
+ */
 const packedDepthMax = 4 * depthMax;
 
 /** The inverse of `pack`. Plain parts are not copied. Throws {@link NotPackable}. */

@@ -12,7 +12,7 @@ export const limits = {
   bigintDigitsMax: 10_000,
   /** Maximum number of transitions that one event may trigger. */
   microstepsMax: 1_000,
-  /** A JavaScript Map holds at most 16 million entries. */
+  /** Maximum number of instances. A JavaScript Map holds at most 16 million entries. */
   instancesMax: 8_000_000,
   timersMax: 8_000_000,
   /** Approximate number of instances that one query checks before an upgrade. */
@@ -23,7 +23,8 @@ export const limits = {
   firedPerCommandMax: 4,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher
-   * that is further behind receives the current state instead. These limits reject no step.
+   * that is further behind receives the current state instead. Exceeding them does not reject a
+   * step.
    */
   changesMax: 10_000,
   changesLengthMax: 16 * 1024 * 1024,

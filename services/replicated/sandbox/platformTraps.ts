@@ -1,7 +1,7 @@
 /**
- * Traps for sources of nondeterminism. During a step of a replicated machine, the platform's clock,
- * randomness and time zone throw an error that names the replacement. The originals are restored
- * after each step.
+ * Traps: throwing stand-ins for sources of nondeterminism. During a step of a replicated machine,
+ * using the platform's clock, randomness or time zone throws an error that says what to use
+ * instead. The originals are restored after each step.
  */
 
 const localDateMethods = [
@@ -29,7 +29,7 @@ class DateTraps {
     this.#traps = localDateMethods.map(createTrap);
   }
 
-  /** Records that the current or the next step has a date. */
+  /** Records that the current or the next step uses a Date object, and so needs the traps. */
   noteDate(): void {
     this.#hasDates = true;
     if (this.#isStepping) this.#install();

@@ -1,4 +1,7 @@
-/** An instance: one replicated machine's state under one key. Immutable, so snapshots share it. */
+/**
+ * An instance: one replicated machine's state under one key. It is immutable, so snapshots need not
+ * copy it.
+ */
 import type { Packed } from '../packing/pack.js';
 
 /** A delayed event, or the scheduled removal of a final instance. */
@@ -29,7 +32,7 @@ export interface InstanceFailure {
   /** The event on which the machine threw; absent if an activity failed. */
   readonly event?: Packed;
   readonly timers: readonly Timer[];
-  /** Includes the failed activity, which `retry` runs again. */
+  /** The activities to restore, including the failed one, which `retry` runs again. */
   readonly activities: readonly Activity[];
 }
 

@@ -11,11 +11,11 @@ import {
   type Timer,
 } from './instance.js';
 
-/** With a million instances, a page holds about 250. */
+/** The number of pages in the instance table. With a million instances, each holds about 250. */
 const pageCount = 4_096;
 
 interface Page {
-  /** The only generation in which this page may be mutated. Later, frozen views share it. */
+  /** The only generation in which this page may be mutated. After that, frozen views share it. */
   readonly generation: number;
   readonly instances: Map<string, Instance>;
 }
@@ -68,8 +68,8 @@ export class InstanceTable {
   }
 
   /**
-   * Returns whole pages from `firstPage` on until they hold at least `countMin` instances, and the
-   * next page (undefined after the last). An instance never moves to another page.
+   * Returns the instances of whole pages, from `firstPage` on, until there are at least `countMin`.
+   * Also returns the next page (undefined after the last). An instance never moves to another page.
    */
   pagesFrom(
     firstPage: number,

@@ -54,7 +54,10 @@ export function withStepContext<T>(context: StepContext, step: () => T): T {
   }
 }
 
-/** Derives a seed from an address and a log index or a negated timer or activity number. */
+/**
+ * Derives a random seed from an instance's address and `number`, which is a log index, or the
+ * negated number of a timer or activity.
+ */
 export function seedOf(number: number, address: string): number {
   let seed = Math.imul(number | 0, 0x9e3779b1) ^ Math.imul((number / twoTo32) | 0, 0x85ebca6b);
   for (let index = 0; index < address.length; index++) {
