@@ -8,7 +8,7 @@ import { pagePartsPlugin } from './tools/pageParts.js';
 
 const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
 
-/** Slow files that are small. They start first, so that no core idles at the end of a run. */
+/** Test files that are small but slow. They start first, so that no core idles at the end. */
 const slowFiles = [
   'properties/(raft|faultsCount|roleModels|recipesLaws|mapReduce|removal|shardScenarios)',
   'properties/(search/campaign|mutants/mutants)',
@@ -25,7 +25,7 @@ const slowFiles = [
 ];
 const slowFilePattern = new RegExp(`(${slowFiles.join('|')})(?:[.]\\w+)*[.]test[.]`, 'u');
 
-/** Without timings from an earlier run, vitest orders files by size alone. */
+/** Starts the slow files first. Without earlier timings, vitest would order files by size alone. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification) => Number(slowFilePattern.test(moduleId));
@@ -76,8 +76,8 @@ function common(mode: string) {
     provide: { triesAll },
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
-    // A new process for each file, which reloads all modules, would take twice as long as the
-    // tests. `properties/tidy.test.ts` checks that tests do not need isolation.
+    // Starting a process for each file and reloading all modules would take twice as long as the
+    // tests themselves. `properties/tidy.test.ts` checks that tests do not need isolation.
     isolate: false,
   };
   const root = import.meta.dirname;
@@ -93,7 +93,7 @@ function common(mode: string) {
             pattern.includes('*.') ? pattern.replace('*.', '*.all.') : [],
           )
         : [...patterns],
-    /** The files that `test:all` adds, and that `npm test` skips. */
+    /** The `onlyInAll` files: `added` to the run by `test:all`, and `left` out by `npm test`. */
     added: triesAll ? onlyInAll : [],
     left: triesAll ? [] : onlyInAll,
   };

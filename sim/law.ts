@@ -48,11 +48,11 @@ export interface Watch {
   /** A server has committed a snapshot to disk, either its own or one that it received. */
   snapshotPlaced?(server: ServerId, index: number, digest: string): string | undefined;
   /**
-   * Liveness: after the last fault, the cluster took `tookMs` to commit a new entry. Undefined if
-   * it committed none within the schedule's `quietMs`.
+   * Liveness: after the last fault, the cluster took `tookMs` to commit a new entry. `tookMs` is
+   * undefined if it committed none within the schedule's `quietMs`.
    */
   leftAlone?(tookMs: number | undefined): string | undefined;
-  /** Liveness: whether the leader has left joint consensus, at most `quietMs` after `leftAlone`. */
+  /** Liveness: reports whether the leader left joint consensus within `quietMs` of `leftAlone`. */
   changesOver?(areOver: boolean): string | undefined;
   /** Liveness: the operations that are still pending after every client timeout has passed. */
   stillWaiting?(operations: readonly Operation[]): string | undefined;
@@ -88,7 +88,7 @@ export interface Watch {
 
 /** An invariant that the simulator checks in every run. */
 export interface Law {
-  /** As in the paper, such as `Election Safety`. */
+  /** The invariant's name as in the Raft paper, such as `Election Safety`. */
   readonly name: string;
   /** The invariant, stated in one sentence. */
   readonly sentence: string;

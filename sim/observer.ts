@@ -29,7 +29,7 @@ const readableMessagesLaw = {
   sentence: 'No server sends what no server can read.',
 };
 
-/** No survivable disk fault may keep a server from starting. */
+/** The invariant that no survivable disk fault keeps a server from starting. */
 const recoveryLaw = {
   name: 'Recovery',
   sentence:
@@ -41,7 +41,9 @@ export class Observer {
   readonly violations: Violation[] = [];
   readonly #clock: VirtualClock;
   readonly #checkers: readonly LawChecker[];
-  /** The checkers with a `step` or `applied` hook, filtered once because these are the hot path. */
+  /**
+   * The checkers that have a `step` or `applied` hook. Precomputed, since these hooks run often.
+   */
   readonly #stepCheckers: readonly LawChecker[];
   readonly #applyCheckers: readonly LawChecker[];
   readonly #checksStates: boolean;

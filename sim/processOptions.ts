@@ -1,4 +1,4 @@
-/** The options of one simulated process: the production server on its host's simulated parts. */
+/** Builds the options that run the production server on the simulated parts of its host. */
 
 import {
   type BytesStateMachine,
@@ -20,7 +20,7 @@ import { serverRandom } from './random.js';
 import { type LocalTime, processClock } from './time/localTime.js';
 import type { ProcessScheduler } from './time/processScheduler.js';
 
-/** Segments are small, so that a run of a few seconds rolls over several times. */
+/** The default segment size. It is small, so that a run of a few seconds fills several segments. */
 const defaultSegmentBytes = 256 * 1024;
 
 /** Request timeout, in ms, including the wait for a leader. It is short because runs are short. */

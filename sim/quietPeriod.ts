@@ -61,7 +61,7 @@ export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void
   observer.leftAlone(hasProgress() ? run.nowMs - startMs : undefined);
   if (run.isBroken) return;
   probeUntil(run, quietMs, () => !isJoint(hosts));
-  // A change requested earlier may have started meanwhile and added unreachable members.
+  // A membership change requested earlier may have started by now and added unreachable members.
   if (!hasQuorum()) return;
   observer.changesOver(!isJoint(hosts));
   letClientsSettle(run);

@@ -27,8 +27,8 @@ export const purposes = {
 let seedSalt = 0;
 
 /**
- * Calls `run` with `future` (1 to 2^32 - 1; 0 for none) mixed into the seed of every draw. This
- * lets a fork diverge from its original run, although its components keep the original seed.
+ * Calls `run` with the salt `future` (1 to 2^32 - 1; 0 for none) mixed into the seed of every draw.
+ * This lets a fork diverge from its original run, although its components keep the original seed.
  */
 export function withSeedSalt<T>(future: number, run: () => T): T {
   const previousSalt = seedSalt;
@@ -50,7 +50,7 @@ export function draw(seed: number, purpose: number, a: number, b: number, c = 0)
   return mixBits(x ^ Math.imul(c + 0x61c88647, 0xc2b2ae3d)) >>> 0;
 }
 
-/** Returns true for `percent` percent of all draws. */
+/** Turns a random draw into a decision that is true with a probability of `percent` percent. */
 export function happens(percent: number, drawn: number): boolean {
   return drawn % 10_000 < percent * 100;
 }

@@ -226,7 +226,7 @@ export class Simulation<C = unknown, R = unknown> {
   }
 
   /**
-   * Runs the quiet period: stops new faults, and checks that a new entry is committed within
+   * Runs the quiet period: starts no new faults, and checks that a new entry is committed within
    * `quietMs` and that all client operations settle.
    */
   leaveAlone(quietMs: number): void {

@@ -12,7 +12,7 @@ import type { TraceEvent } from './trace.js';
 
 export interface SimulationOptions<C, R> {
   readonly schedule: Schedule<C>;
-  /** Default 0. */
+  /** The random seed. Default 0. */
   readonly seed?: number | undefined;
   readonly stateMachine: MakeStateMachine<C, R, any, any>;
   /** Serializes commands, queries and results. Default: JSON. */

@@ -45,7 +45,7 @@ export class Tracer {
   }
 
   lost(from: ServerId, to: ServerId, event: string): void {
-    // A loss causes no further events, so it does not become the clock's origin.
+    // A lost message causes no further events, so its event does not become the clock's origin.
     this.#eventCount++;
     this.#emit(this.#clock.origin, { type: 'lost', from, to, event });
   }
@@ -66,7 +66,7 @@ export class Tracer {
     this.#emit(this.#clock.origin, { type: 'settled', client, operation, outcome, ...outputField });
   }
 
-  /** Numbers a new event, and makes it the cause of later ones. Returns its own cause. */
+  /** Numbers a new event, and makes it the cause of later ones. Returns the new event's cause. */
   #beginEvent(): number {
     const cause = this.#clock.origin;
     this.#clock.origin = ++this.#eventCount;

@@ -24,7 +24,7 @@ export class CoverageCounter {
     this.#transitionCounts = new Map(transitionNames.map((name) => [name, 0]));
   }
 
-  /** Counts a path, given the transitions of each step. The first element is the initial state. */
+  /** Counts a path, given the transitions that each step took. `path[0]` is the initial state. */
   add(path: readonly { readonly lines: readonly string[] }[]): void {
     this.#paths++;
     this.#events += path.length - 1;

@@ -39,7 +39,7 @@ export interface TestClusterOptions<C, R, Q = never, A = never> {
   readonly stateMachine: MakeStateMachine<C, R, Q, A>;
 }
 
-/** Virtual time moves only inside `advance`, `eventually` and `settled`. */
+/** A cluster in virtual time. Time moves only inside `advance`, `eventually` and `settled`. */
 export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R, Q, A> {
   /** Partitions the network into `groups`. A server that is in no group is isolated. */
   partition(...groups: readonly (readonly ServerId[])[]): void;
@@ -68,7 +68,9 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
   eventually<T>(condition: () => T, withinMs?: number): Promise<NonNullable<T>>;
   /** Advances virtual time until `promise` settles, as in `settled(cluster.execute(1))`. */
   settled<T>(promise: PromiseLike<T>, withinMs?: number): Promise<T>;
-  /** Returns the leader. Of several that claim to lead, returns the one with the highest term. */
+  /**
+   * Returns the leader. If several servers claim to lead, returns the one with the highest term.
+   */
   leader(): ServerId | undefined;
   /** Throws `LawBrokenInTest` if the servers have violated a Raft invariant. */
   check(): void;
@@ -300,7 +302,7 @@ class InjectedFaults {
     this.#partitions = [];
   }
 
-  /** Starts a fault. Idempotent, like `end`. */
+  /** Starts a fault, unless it is already active. `end` is idempotent too. */
   begin(kind: ServerFaultKind, id: ServerId): void {
     const { number: server } = this.#server(id);
     const key = `${kind} ${id}`;

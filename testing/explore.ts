@@ -100,9 +100,9 @@ function possibleMoves(
 const repeatsMax = 10_000;
 
 /**
- * A move that leads to a known state may hide a starved timer, which never fires because earlier
- * timers keep being re-armed. Repeats the move, each time as late as possible, until another timer
- * is next. Returns undefined if that reaches no new state.
+ * Tries to reach a starved timer: one that never fires because a move keeps re-arming earlier
+ * timers, and so leads back to a known state. Repeats the move, each time as late as possible,
+ * until another timer is next. Returns undefined if that reaches no new state.
  */
 function repeatUntilNewState(
   path: readonly PathStep[],

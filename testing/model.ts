@@ -156,8 +156,8 @@ export class MachineModel {
 }
 
 /**
- * Whether `event` can be sent in a state. An actor's events need that actor to be invoked, and
- * timer events cannot be sent at all: they are fired by the clock.
+ * Whether `event` can be sent in a state. An actor's events can be sent only while that actor is
+ * invoked. Timer events cannot be sent at all: the clock fires them.
  */
 export function canReceive({ type }: EventObject, snapshot: AnyMachineSnapshot): boolean {
   const builtIn = parseBuiltInEvent(type);

@@ -4,11 +4,16 @@
  */
 import type { AsyncHook } from 'node:async_hooks';
 
-/** Tracks resources opened between its creation and `stop`, except by timers set earlier. */
+/**
+ * Tracks the resources that are opened between its creation and `stop`. Ignores those opened by
+ * timers that were set before its creation.
+ */
 export interface LeakDetector {
   /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
   pending(): readonly string[];
-  /** Whether an open resource may finish within a few event-loop ticks, so is worth awaiting. */
+  /**
+   * Whether an open resource may finish within a few event-loop ticks, and is worth waiting for.
+   */
   readonly isDueSoon: boolean;
   stop(): void;
 }
@@ -36,7 +41,7 @@ interface OpenResource {
   readonly type: string;
   /** The resource, with the internal fields of Node's timers. */
   readonly resource: { readonly _destroyed?: boolean; readonly _repeat?: number | null };
-  /** Captures the stack. It is formatted lazily, because formatting is slow. */
+  /** An error that records where the resource was opened. Its stack is formatted lazily (slow). */
   readonly origin: Error;
   location?: string;
 }

@@ -28,7 +28,10 @@ export interface PropertyTestOptions<M extends AnyStateMachine> {
   readonly from?: SnapshotFrom<M>;
 }
 
-/** Returns the coverage; untaken transitions are no error. Rejects with {@link PropertyFailed}. */
+/**
+ * Runs the random tests and returns their coverage. Transitions that were never taken are not an
+ * error. Rejects with {@link PropertyFailed}.
+ */
 export async function propertyTest<M extends AnyStateMachine>(
   machine: M,
   options: PropertyTestOptions<NoInfer<M>>,

@@ -44,7 +44,7 @@ export interface TestPathsOptions<
   sut(): Sut<M> | Promise<Sut<M>>;
   /** Must be true in every reachable state of the machine. */
   invariant?(snapshot: SnapshotFrom<M>): boolean;
-  /** Transitions that no path can take: maps each name to the reason. */
+  /** The transitions that no path can take, as a map from transition name to the reason. */
   readonly unreachable?: Readonly<Record<string, string>>;
 }
 

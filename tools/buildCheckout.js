@@ -12,9 +12,9 @@ import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const dist = path.join(root, 'dist');
-/** Written after each successful build. Holds the time at which that build started. */
+/** A file that is written after each successful build, with the time at which it started. */
 const stampFile = path.join(dist, '.built');
-/** Held during a build, so that concurrent commands wait for it. */
+/** A lock that is held during a build, so that concurrent commands wait for the build. */
 const lockFile = path.join(root, 'node_modules', '.raftchart-build');
 const lockWaitMs = 600_000;
 const ignoredFolders = new Set(['node_modules', 'dist', 'data', 'docs', 'examples', 'fixtures']);
@@ -133,7 +133,7 @@ function reportFailure(message) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  // An install without development dependencies has no compiler, and must not fail for that.
+  // An install without development dependencies has no compiler. Skip the build instead of failing.
   const shouldSkip = process.argv.includes('--after-install') && !hasCompiler();
   process.exitCode = shouldSkip || buildCheckout() ? 0 : 1;
 }

@@ -13,7 +13,7 @@ import type { PackedLayout } from '../diagram/drawing/packedLayout.js';
 import { toOverviewSvg, toSvg } from '../diagram/drawing/toSvg.js';
 import { withCoverage } from '../diagram/withCoverage.js';
 
-/** The whole server is too large for one picture in the manual. Each role has its own. */
+/** Charts that get no picture. The whole server is too large, so each role is drawn separately. */
 const skippedCharts = new Set(['server']);
 
 /** The path of the layouts file, relative to the project folder. */

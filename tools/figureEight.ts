@@ -1,8 +1,8 @@
 /**
- * Draws the README's picture of the search finding the bug of Figure 8 in the Raft paper. The
- * mutant is a leader that commits an entry of an older term because a majority has it. The search
- * runs random schedules until an invariant is violated, and the picture shows the shrunk schedule.
- * `npm run diagrams` runs this, and a test fails if the committed picture is out of date.
+ * Draws the README's picture of how the search finds the bug in Figure 8 of the Raft paper. The
+ * injected bug is a leader that commits an entry of an older term because a majority has it. The
+ * search runs random schedules until an invariant is violated, and the picture shows the shrunk
+ * schedule. `npm run diagrams` runs this, and a test fails if the committed picture is out of date.
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

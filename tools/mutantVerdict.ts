@@ -17,9 +17,11 @@ import type { GroupsSchedule } from '../sim/groups/groupsSchedule.js';
 import type { Schedule } from '../sim/schedule.js';
 import type { MutantSearchRequest } from './mutantProcess.js';
 
-/** How a mutant was killed, or that it survived. */
+/** Says how a mutant was killed (its bug was detected), or that it survived. */
 export type MutantVerdict =
-  /** By random search, with `caught` of the seeds. `runs` and `seconds` are medians. */
+  /**
+   * Killed by random search, with `caught` out of `seeds` seeds. `runs` and `seconds` are medians.
+   */
   | {
       readonly by: 'search';
       readonly laws: readonly string[];
@@ -29,9 +31,9 @@ export type MutantVerdict =
       readonly seconds: number;
       readonly size: ScheduleSize;
     }
-  /** By its pinned schedule. */
+  /** Killed by the schedule that is stored with the mutant (its pinned schedule). */
   | { readonly by: 'pinned'; readonly laws: readonly string[]; readonly size: ScheduleSize }
-  /** By a unit test file, in which `failed` tests failed. */
+  /** Killed by a unit test file, in which `failed` tests failed. */
   | { readonly by: 'unitTest'; readonly file: string; readonly failed: number }
   /** The mutant survived. */
   | { readonly by: undefined; readonly why: string };
@@ -75,10 +77,13 @@ export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise
     : testVerdict(unitTest, mutant);
 }
 
-/** Bounded by runs, so that CPU contention cannot change the result. `msMax` only catches hangs. */
+/**
+ * The limits of a quick search. It is bounded by the number of runs, so that CPU contention cannot
+ * change the result. `msMax` only catches hangs.
+ */
 const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
 
-/** A fast `judgeMutant`: prefers the pinned schedule or the unit test to a short search. */
+/** A fast `judgeMutant`: uses the pinned schedule or unit test if any, or else a short search. */
 export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
   const { pinned, unitTest } = mutant;
   if (pinned !== undefined) return searchVerdict(mutant, { ...quickLimits, seeds: [] });
@@ -116,7 +121,10 @@ function summarizeCatches(mutant: Mutant, found: Detection[], seeds: number): Mu
   };
 }
 
-/** Replays the case without the mutant. If it fails there too, returns a verdict of survival. */
+/**
+ * Replays the failing case without the mutation. If it still fails, the failure is not due to the
+ * mutation, so the returned verdict is that the mutant survived.
+ */
 function checkBaseline(mutant: Mutant, found: Found): MutantVerdict | undefined {
   const [violation] = (mutant.searchSpace ?? singleClusterSpace).play(found.case).violations;
   if (violation === undefined) return undefined;

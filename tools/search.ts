@@ -34,7 +34,9 @@ interface SearchOptions {
 
 const counterexamplesFolder = join('properties', 'counterexamples');
 
-/** Every required event occurs within this many runs. A shorter search may miss some. */
+/**
+ * The number of runs in which every required event should occur. Shorter searches may miss some.
+ */
 const coverageRunsMin = 3_000;
 
 const failuresMax = 3;

@@ -38,7 +38,7 @@ export interface ScenarioSearch {
   /** The first seed. Later rounds increment it. */
   readonly seed: number;
   readonly shard?: CampaignShard | undefined;
-  /** Checked before each scenario. */
+  /** Whether to stop the search. Checked before each scenario. */
   readonly isOver: () => boolean;
 }
 

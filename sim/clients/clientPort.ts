@@ -14,7 +14,10 @@ const watchTimeoutMs = responseTimeoutMs + watchOptions.holdMs;
 export interface ClientPortOptions {
   readonly client: number;
   readonly servers: number;
-  /** The server whose partitions the client shares, if it exists. Default `client % servers`. */
+  /**
+   * The server next to which the client is located: if that server exists, its partitions also
+   * affect the client. Default `client % servers`.
+   */
   readonly beside?: number | undefined;
   readonly clock: VirtualClock;
   readonly network: Network;

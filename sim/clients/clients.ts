@@ -71,7 +71,7 @@ export class Clients<C, R> {
     this.#sessions.stopAll();
   }
 
-  /** The pending operations, except those on a paused server, and the pending stops. */
+  /** The pending operations (except on paused servers), and the client stops still in progress. */
   get unsettled(): readonly Operation[] {
     const onPausedServers = new Set(
       this.#options.servers.flatMap((server) => (server.isPaused ? [...server.waiting] : [])),
@@ -82,7 +82,9 @@ export class Clients<C, R> {
     return [...waiting, ...this.#sessions.stopping];
   }
 
-  /** Picks the newest leader, or for a quarter of the requests any leader, even a deposed one. */
+  /**
+   * Usually picks the newest leader. One request in four goes to any leader, even a deposed one.
+   */
   #pickServer(client: number, at: number): SimulatedServer<C, R> | undefined {
     const { seed, servers } = this.#options;
     const leaders = servers.filter((server) => server.actor?.isLeader);

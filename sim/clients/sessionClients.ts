@@ -101,7 +101,7 @@ export class SessionClients {
     });
   }
 
-  /** The stops that have not completed, represented as operations. */
+  /** The requests to stop a client that have not completed, represented as operations. */
   get stopping(): readonly Operation[] {
     return [...this.#stopping];
   }

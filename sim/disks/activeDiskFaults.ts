@@ -89,7 +89,7 @@ export class ActiveDiskFaults {
     return error;
   }
 
-  /** Drops the stalled fsyncs of a process that has died. */
+  /** Discards the stalled fsyncs, because the process that issued them has died. */
   dropStalledSyncs(): void {
     this.#stalledSyncs = [];
   }

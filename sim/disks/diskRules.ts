@@ -3,7 +3,7 @@
 /** The class of a disk operation. `read` includes listing, opening and closing. */
 export type DiskOperation = 'read' | 'write' | 'sync';
 
-/** Must call `run` exactly once, now or later. The operation completes at that moment. */
+/** Decides when a disk operation completes, by calling `run` exactly once, now or later. */
 export type DiskSchedule = (kind: DiskOperation, file: string, run: () => void) => void;
 
 /** Returns the error for an operation on `file`, or undefined. A failed write has no effect. */

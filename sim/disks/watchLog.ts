@@ -17,7 +17,7 @@ interface LogOwner {
   readonly id: ServerId;
   readonly disk: SectorDisk;
   readonly folder: DataFolder;
-  /** Undefined before the first start and while the server is down. */
+  /** The running server; undefined before the first start and while the server is down. */
   readonly actor: object | undefined;
 }
 
@@ -51,7 +51,10 @@ export function recoverCopy(disk: SectorDisk): Recovered {
   return result!;
 }
 
-/** The fault trigger for a segment change; undefined for the creation of a spare segment. */
+/**
+ * The fault trigger for a segment change: `turner` for the first write to a new segment, `remover`
+ * for a deletion, and undefined for the creation of a spare segment.
+ */
 export type SegmentTrigger = 'turner' | 'remover' | undefined;
 
 /** Patches `disk` to call `onChange` for every segment change. */

@@ -21,7 +21,7 @@ const actionTargets = {
   Receive: 'of a message',
   /** A message is delivered, and stays in flight. */
   DuplicateMessage: 'of a message',
-  /** A message is dropped. Never delivering it is equivalent; this only frees space for others. */
+  /** A message is dropped. This equals never delivering it, but frees space for other messages. */
   DropMessage: 'of a message',
 } as const;
 

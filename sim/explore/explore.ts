@@ -44,7 +44,7 @@ import {
   StateSpace,
 } from './stateSpace.js';
 
-/** A prefix line that matches no enabled action. The message lists the enabled ones. */
+/** Thrown if a line of the prefix matches no enabled action. Its message lists the enabled ones. */
 export class PrefixError extends Error {
   constructor(message: string) {
     super(message);
@@ -141,7 +141,7 @@ export interface Exploration {
   /** The number of successors that each bound pruned. Bounds that pruned none are omitted. */
   readonly cuts: Readonly<Partial<Record<PruningBound, number>>>;
   readonly violation: Violation | undefined;
-  /** The number of distinct states, and of the actions taken to find them. */
+  /** The number of distinct states, and the number of actions taken to find them. */
   readonly states: number;
   readonly steps: number;
   /** The greatest depth reached, in actions. */
@@ -194,7 +194,7 @@ export function explore(options: ExploreOptions): Exploration {
   };
 }
 
-/** Returns the state after the prefix, whose actions do not count against the bounds. */
+/** Returns the state after the prefix. The prefix's actions do not count against the bounds. */
 function initialState(options: ExploreOptions, bounds: Bounds) {
   const { machine = productionMachine, disk = 'instant', prefix = [], from } = options;
   const settings = { ...defaultSettings, ...options.settings };
@@ -225,7 +225,7 @@ function runningServers(steps: ServerStepper, views: readonly ServerView[]): Ser
   });
 }
 
-/** Counts the distinct server steps, or histories, of each interesting kind. */
+/** Returns the coverage counters: how many distinct steps or histories show each key event. */
 function coverageOf({ steps, histories }: StateSpace): Record<string, number> {
   const counts = {
     'a leader was elected': 0,

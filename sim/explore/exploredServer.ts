@@ -32,7 +32,7 @@ export interface DurableState {
 export interface ExploredServer {
   readonly snapshot: ServerSnapshot;
   readonly durable: DurableState;
-  /** The number of the latest durable write. */
+  /** The sequence number of the latest durable write. */
   readonly durableNumber: number;
   /** The pending writes, in order. */
   readonly writes: readonly Persist[];
@@ -84,7 +84,7 @@ export class ServerStepper {
     return { snapshot: stepper.snapshot, durable, durableNumber: 0, writes: [], waiting: [] };
   }
 
-  /** Takes over a running server, and treats all its writes as durable. */
+  /** Imports the state of a running server into the model, treating all its writes as durable. */
   resume(from: ServerSnapshot): ServerStepResult {
     const { value, context } = from;
     const { id, currentTerm, votedFor, log, snapshot, writeNumber } = context;
@@ -95,7 +95,8 @@ export class ServerStepper {
     ).stepper;
     const resolved = this.#machine.resolveState({ value, context } as never) as ServerSnapshot;
     const diskState = { durable, durableNumber: writeNumber, writes: [], waiting: [] };
-    // The server may not have been notified of its latest write yet. A duplicate is harmless.
+    // Report the latest write as durable, in case the server does not know yet. A repeat is
+    // harmless.
     const { lastIndex } = log;
     return this.step(
       { ...diskState, snapshot: resolved },

@@ -104,7 +104,7 @@ export function describeMessage(message: Message): string {
   }
 }
 
-/** Returns the facts about a changed membership, which the terms of the log do not reveal. */
+/** Returns the facts about a changed membership. The terms in the log do not reveal these. */
 function factsOfMembers({ id: subject, configuration }: ServerContext): Fact[] {
   const { index, members, outgoing, wanted, retired } = configuration;
   if (index <= 1) return [];

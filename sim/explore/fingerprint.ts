@@ -16,12 +16,12 @@ import type { Fact } from './fact.js';
 export const serversExploredMax = 5;
 
 export class Fingerprints {
-  /** The length of an array of sums: two halves for each permutation. */
+  /** The length of an array of hash sums, which has two 32-bit halves for each permutation. */
   readonly width: number;
   /** For each permutation, the number of each server, starting at 1; 0 means no server. */
   readonly #permutations: readonly ReadonlyMap<ServerId | undefined, number>[];
   readonly #ids: readonly ServerId[];
-  /** Caches the permutations that sort each ranking of signatures. */
+  /** Caches the results of `permutationsFor`, keyed by the relative order of the signatures. */
   readonly #permutationCache = new Map<number, readonly number[]>();
 
   constructor(ids: readonly ServerId[], symmetry: boolean) {

@@ -1,4 +1,4 @@
-/** History variables (raft.tla), hidden from servers: past elections, commits and action counts. */
+/** History variables (raft.tla), which servers cannot see: elections, commits and action counts. */
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
 

@@ -6,17 +6,18 @@
 import type { StateInvariant } from './figureThree.js';
 import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
 
-/** The parent of the initial state, and the result of adding a duplicate. */
+/** The id for no state. It is the initial state's parent, and `add` returns it for a duplicate. */
 export const noState = -1;
 
 /**
- * The visited set: the fingerprint, parent and incoming action of each state. These take 16 bytes a
- * state and the open-addressing index 8 to 16 more, up to twice that just after growing.
+ * The visited set: the fingerprint, parent and incoming action of each state. Each state takes 16
+ * bytes, plus 8 to 16 in the open-addressing index. Just after the arrays have grown, memory use is
+ * up to twice that.
  */
 export class StateTable {
   /** Four words for each state: the two halves of its fingerprint, its parent and its action. */
   #states: Int32Array = new Int32Array(4 * 1_024);
-  /** The hash index: a state id plus one, or 0 if free. At most half full. */
+  /** The hash index, at most half full. Each slot holds a state id plus one, or 0 if it is free. */
   #slots: Int32Array = new Int32Array(4 * 1_024);
   #size = 0;
 
@@ -158,7 +159,7 @@ export interface SearchProgress {
   readonly states: number;
 }
 
-/** The time limit is checked after every this many states. */
+/** The number of states between two checks of the time limit. */
 const clockCheckInterval = 256;
 
 export class BreadthFirstSearch {

@@ -71,13 +71,13 @@ export const defaultBounds: Bounds = {
 /** The bounds that prune individual states instead of ending the search. */
 export type PruningBound = 'newTerms' | 'newEntries' | 'messages';
 
-/** No limits, for replaying a prefix. */
+/** Unlimited bounds, used while a prefix is replayed. */
 const noBounds = Object.fromEntries(
   Object.keys(defaultBounds).map((name) => [name, Number.POSITIVE_INFINITY]),
 ) as Readonly<Record<keyof Bounds, number>>;
 
 export interface ClusterState {
-  /** In the order of the server ids. */
+  /** The interned id of each server's state, in the order of the server ids. */
   readonly servers: readonly number[];
   /** The messages in flight, without duplicates, in the order sent. */
   readonly messages: readonly number[];
@@ -96,7 +96,7 @@ export type Successor =
   | { readonly cut: PruningBound }
   | { readonly broken: BrokenInvariant };
 
-/** The counter of each bounded action. */
+/** For each action that has a bound, the history variable that counts how often it was taken. */
 const actionCounters: Readonly<Partial<Record<ActionName, keyof HistoryVariables['spent']>>> = {
   ClientRequest: 'requests',
   Restart: 'crashes',
@@ -121,7 +121,7 @@ export class StateSpace {
     this.histories = new InternTable(fingerprints, factsOfHistory);
   }
 
-  /** Returns the state of these servers, with only the messages that they just sent in flight. */
+  /** Builds a cluster state from these servers. Only the messages they just sent are in flight. */
   stateOf(results: readonly ServerStepResult[], history: HistoryVariables): ClusterState {
     const servers = results.map(({ server }) => this.steps.servers.idOf(server));
     const messages = new Set(results.flatMap(({ sends }) => this.steps.envelopeIdsOf(sends)));

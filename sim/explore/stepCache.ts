@@ -106,7 +106,10 @@ export class StepCache {
     for (const step of this.#cache.values()) if ('after' in step) yield step;
   }
 
-  /** Returns the step of server `before` on receiving a message, or else on the action `name`. */
+  /**
+   * Returns the step that server state `before` takes on receiving the message `envelopeId` or, if
+   * no message is given, on the action `name`.
+   */
   step(before: number, name: ActionName, envelopeId?: number): CachedStep | BrokenInvariant {
     const event =
       envelopeId === undefined ? envelopesMax + serverActions.indexOf(name) : envelopeId;

@@ -13,7 +13,7 @@ export interface FaultContext<F extends Fault = Fault> {
   readonly fault: F;
   /** Duration, in virtual ms; infinite if the caller heals the fault. */
   readonly dur: number;
-  /** The sequence number of the fault in its run, which keys its random draws. */
+  /** The sequence number of the fault in its run. It is the key for the fault's random draws. */
   readonly number: number;
   /** The target host; undefined if the fault has none. */
   readonly host: Host<any, any> | undefined;
@@ -38,7 +38,7 @@ export type ExpectedResult =
 
 /** The implementation and description of a fault kind. */
 export interface FaultRules<F extends Fault = Fault> {
-  /** The ids of its rows in the fault catalogue. */
+  /** The ids of this fault kind's rows in the fault catalogue. */
   readonly ids: readonly string[];
   readonly expected: ExpectedResult;
   /** Describes when the fault counts as having had an effect. */

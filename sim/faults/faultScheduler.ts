@@ -49,7 +49,9 @@ export class FaultScheduler<C, R> {
     this.#options = options;
   }
 
-  /** Starts no more scheduled faults. Returns the latest end time that is at most `ms`. */
+  /**
+   * Stops starting scheduled faults. Returns the latest time, up to `ms`, at which a fault ends.
+   */
   stop(ms: number): number {
     this.#isStopped = true;
     return maxOf([0, ...this.#endTimesMs.filter((at) => at <= ms)]);
@@ -131,7 +133,10 @@ export class FaultScheduler<C, R> {
     };
   }
 
-  /** Arms a fault. The `voter` trigger fires when the vote is sent, so the network reports it. */
+  /**
+   * Makes a fault wait for its trigger. The `voter` trigger fires when the vote is sent, so it is
+   * the network that reports it.
+   */
   #arm(trigger: Deed, window: FaultWindow): void {
     const { network, hosts } = this.#options;
     if (trigger !== 'voter') this.#armed.push({ trigger, window });

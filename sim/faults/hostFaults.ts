@@ -1,4 +1,4 @@
-/** Faults of processes, clocks and disks that leave synced data intact, and operator requests. */
+/** Operator requests, and the process, clock and disk faults that leave synced data intact. */
 
 import type { DiskOperation } from '../disks/diskRules.js';
 import type { Fault } from './fault.js';
@@ -183,7 +183,7 @@ function failureRules<F extends Fault>(operation: DiskOperation, ids: readonly s
     mattersWhen: `a ${operation} failed`,
     begin: ({ host, mattered }) => {
       const repair = host!.failDisk(operation, mattered);
-      // A running server hardly reads, so restart it to make it read everything.
+      // A running server rarely reads its disk, so restart it to make it read everything.
       if (operation === 'read') host!.kill()();
       return repair;
     },

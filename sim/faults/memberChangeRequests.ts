@@ -12,7 +12,10 @@ import type { OnFaultEffect } from './overlappingFaults.js';
 /** Retry interval, in ms. */
 const retryIntervalMs = 10;
 
-/** Requests the members `to` until healed. Calls `onAccepted` once a leader accepts. */
+/**
+ * Keeps requesting a change to the members `to`, until healed or until a leader accepts it. Calls
+ * `onAccepted` in the latter case.
+ */
 export function requestMembers(
   servers: readonly SimulatedServer[],
   clock: VirtualClock,
@@ -21,7 +24,9 @@ export function requestMembers(
 ): Heal {
   const wanted = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
   let isDone = false;
-  /** The first request includes removed servers, to exercise its rejection. */
+  /**
+   * Whether to leave out removed servers. The first request includes them, to test its rejection.
+   */
   let skipsRemoved = false;
   const attempt = () => {
     if (isDone) return;

@@ -20,7 +20,10 @@ export function addFaultCallback(
   return addActiveFault(active, () => mattered(), onAllHealed);
 }
 
-/** Adds a one-shot hook that starts a fault. Healing removes the hook or ends the fault. */
+/**
+ * Adds a one-shot hook that starts a fault. The returned function removes the hook, and ends the
+ * fault if it has started.
+ */
 export function addOneShotFault(hooks: Set<() => void>, startFault: () => () => void): () => void {
   let heal = () => {};
   const hook = () => {

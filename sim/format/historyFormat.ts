@@ -15,7 +15,7 @@ type HistoryLine = Operation<{ readonly type: string }>;
 
 /**
  * Returns the operations in file order. `source` names the file in error messages.
- * @throws BadInput if the file is invalid, or empty and so would pass vacuously
+ * @throws BadInput if the file is invalid or empty (an empty history would pass any check)
  */
 export function parseHistory(text: string, model: HistoryModel, source: string): Operation[] {
   const isTransactional = model === 'transactions';
@@ -35,7 +35,7 @@ export function parseHistory(text: string, model: HistoryModel, source: string):
   });
 }
 
-/** Formats the history of a run of the running sum as a file for the model `sum`. */
+/** Formats the history of a run that used the running sum, as a history file for model `sum`. */
 export function sumHistoryText(history: readonly RunOperation[]): string {
   const lines = history.map(({ client, kind, input, output, called, returned, outcome }) => {
     const sumInput: SumInput =

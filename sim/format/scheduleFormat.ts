@@ -38,7 +38,7 @@ const settings = Object.fromEntries(
   ]),
 );
 
-/** The minimum is 1, because a limit of 0 would reject every request. */
+/** The schemas of the client settings. The minimum is 1, since 0 would reject every request. */
 const clientSettings = Object.fromEntries(
   Object.entries(simulatedClientSettings).map(([name, value]): [string, Schema] => [
     name,

@@ -14,7 +14,7 @@ export interface Schema {
   readonly description?: string;
   /** Documents the default. The validator does not apply it. */
   readonly default?: Primitive;
-  /** A list allows any of its types. */
+  /** The required type, or a list of allowed types. */
   readonly type?: TypeName | readonly TypeName[];
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly required?: readonly string[];

@@ -1,4 +1,7 @@
-/** The clients of a multi-group run. They follow redirects and cache owners, which go stale. */
+/**
+ * The clients of a multi-group run. They follow redirects, and cache which group owns each
+ * partition. The cache may become stale.
+ */
 import { type Codec, jsonCodec } from '../../actors/applying/stateMachine.js';
 import { type OutcomeCallback, SessionClient } from '../../actors/client/sessionClient.js';
 import type { Clock } from '../../actors/time/clock.js';
@@ -12,7 +15,7 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import type { GroupLoadItem } from './groupsSchedule.js';
 
 export interface GroupClientOptions {
-  /** A unique client number, which also keys its random draws. */
+  /** A unique client number, which is also the key for the client's random draws. */
   readonly client: number;
   readonly groups: ReadonlyMap<string, Simulation<any, any>>;
   readonly clock: Clock;
@@ -26,7 +29,9 @@ export interface GroupClientOptions {
   readonly isCutOff?: ((group: string) => boolean) | undefined;
 }
 
-/** A user or server that sends to several groups, with one production session for each. */
+/**
+ * Sends requests to several groups for a user or a server, with one production session per group.
+ */
 export class GroupClient {
   readonly #options: GroupClientOptions;
   readonly #sessions = new Map<string, SessionClient>();

@@ -10,10 +10,13 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import { GroupClient, type GroupClientOptions } from './groupClients.js';
 import { SyncPromise } from './syncPromise.js';
 
-/** Server processes use client numbers from here on, in one block of this size per incarnation. */
+/**
+ * The lowest client number that server processes use. Each incarnation of the processes has its own
+ * block of this many numbers.
+ */
 const clientNumberBase = 1_024;
 
-/** Timeout between groups, in virtual ms. It is short so that brief outages cause timeouts. */
+/** Timeout of requests between groups, in virtual ms. Short, so that brief outages trigger it. */
 const timeoutMs = 250;
 
 export class GroupLinks {
@@ -58,7 +61,7 @@ export class GroupLinks {
     const host = groups.get(from)!.servers.find((server) => server.id === id)!;
     const serverIndex = [...groups.keys()].indexOf(from) * 8 + host.number;
     const { actor } = host;
-    /** Runs a callback when the process is not paused, unless it has ended. */
+    /** Runs a callback once the process is not paused. Drops it if the process has ended. */
     const runInProcess = (run: () => void) => {
       if (host.actor === actor) host.whenRunning(() => host.actor === actor && run());
     };

@@ -16,7 +16,9 @@ export interface AppliedInGroup {
  */
 export interface GroupsWatch {
   appliedIn?(applied: AppliedInGroup): string | undefined;
-  /** Whether work is pending that must finish. The fault-free final phase waits for it. */
+  /**
+   * Whether work is still pending. The fault-free final phase of the run waits for it to finish.
+   */
   isWaiting?(): boolean;
   /** Liveness check: faults have ended, every group has a quorum, and pending work has had time. */
   allLeftAlone?(): string | undefined;

@@ -28,7 +28,7 @@ export interface GroupsSchedule<C = unknown> extends Schedule<C> {
   readonly cutOffs?: readonly CutOff[];
 }
 
-/** A schedule without faults or load. */
+/** Returns a multi-group schedule without faults or client requests. */
 export function benignGroups(
   groups: readonly string[],
   servers: number,

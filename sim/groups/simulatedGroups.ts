@@ -44,7 +44,7 @@ export interface SimulatedGroupsOptions<C> {
   readonly machine?: typeof serverMachine | undefined;
 }
 
-/** The poll interval for pending work at the end of a run, in virtual ms. */
+/** How often the end of a run checks whether work is still pending, in virtual ms. */
 const pollMs = 20;
 /** The minimum time that pending work gets to finish at the end of a run, in virtual ms. */
 const drainTimeoutMs = 6_000;

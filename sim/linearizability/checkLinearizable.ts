@@ -167,7 +167,7 @@ class Partition<S, I, O> {
     this.#indexes = [...this.#completed, ...this.#unknown];
   }
 
-  /** Whether an operation that may follow this unknown one could reveal that it took effect. */
+  /** Whether the effect of this unknown operation could be seen by an operation that may follow. */
   #isObservable(index: number, others: readonly number[]): boolean {
     const { input, called } = this.#history[index]!;
     return others.some((other) => {

@@ -33,8 +33,8 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
 };
 
 /**
- * Whether `wanted` can be built from `state` or the value of a put, followed by appends. Each
- * append may be used any number of times, which over-approximates but is fast.
+ * Whether `wanted` can be built by appending to `state` or to the value of a put. Each append may
+ * be used any number of times: that is fast, but accepts some unreachable values too.
  */
 function isReachable(state: string, wanted: string, between: readonly KvInput[]): boolean {
   const starts = wanted.startsWith(state) ? [state.length] : [];

@@ -28,7 +28,7 @@ interface PlannedOperation {
   readonly isLost: boolean;
 }
 
-/** A draw purpose that nothing else uses. */
+/** The `purpose` key for this file's random draws. No other code uses it. */
 const drawPurpose = 100;
 /** An operation takes 1 to 100 ms, and a client pauses for less than 5 ms between operations. */
 const durationMsMax = 100;

@@ -18,8 +18,9 @@ export interface Model<S, I, O> {
    */
   key?(input: I): string | undefined;
   /**
-   * Returns a primitive that is equal exactly for equivalent states. Primitive states do not need
-   * it. Without it, objects are compared by identity, which is slow but correct.
+   * Returns a primitive key that is equal for two states exactly if they are equivalent. Not needed
+   * if states are primitives. Without it, objects are compared by identity, which is slow but
+   * correct.
    */
   canonical?(state: S): unknown;
   /** Returns the expected result of an operation in a state, for explanations. */

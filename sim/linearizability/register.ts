@@ -4,7 +4,7 @@ import type { Operation } from './operation.js';
 
 export type RegisterValue = string | number | null;
 
-/** An operation on a register. `key` selects one of several. */
+/** An operation on a register. If there are several registers, `key` selects one. */
 export type RegisterInput =
   | { readonly type: 'read'; readonly key?: string }
   | { readonly type: 'write'; readonly key?: string; readonly value: RegisterValue }
@@ -16,7 +16,7 @@ export type RegisterInput =
       readonly value: RegisterValue;
     };
 
-/** A read returns the value, a cas whether it wrote, and a write nothing. */
+/** A read returns the value, a cas returns whether it wrote, and a write returns nothing. */
 export type RegisterOutput = RegisterValue | boolean;
 
 /** The register model. */

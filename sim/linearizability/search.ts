@@ -146,9 +146,9 @@ class StateIds<S, I, O> {
   }
 }
 
-/** The next 8 operations that return a result are all checked. */
+/** Look-ahead checks each of the next 8 operations that return a result. */
 const denseCheckCount = 8;
-/** After those, only the 16th, 32nd and 64th are checked. A lasting error shows there too. */
+/** After those, it checks only the 16th, 32nd and 64th, which still reveal a lasting error. */
 const lookAheadMax = 64;
 
 /**
@@ -201,7 +201,10 @@ class LookAhead<S, I, O> {
     return -1;
   }
 
-  /** Adds unknown operations from `from` on that may precede `position`. Returns the next. */
+  /**
+   * Adds to `between` the unknown operations, starting at index `from`, that may precede
+   * `position`. Returns the index at which the next call should continue.
+   */
   #addUnknown(between: I[], from: number, position: number): number {
     for (let i = from; i < this.#unknown.length; i++) {
       const { input, called } = this.#unknown[i]!;
@@ -251,7 +254,7 @@ export class LinearizationSearch<S, I, O> {
   #completedCount = 0;
   #deepestCount = -1;
   #deadEnds: DeadEnd<S>[] = [];
-  /** The order that leads to the first dead end, and its common prefix with the current order. */
+  /** The order that leads to the first dead end, and how much of it the current order shares. */
   readonly #longest: number[] = [];
   #commonPrefixLength = 0;
 
@@ -388,7 +391,7 @@ export class LinearizationSearch<S, I, O> {
     this.#deadEnds.push({ state, stuck });
   }
 
-  /** Returns the first operation to return, then other candidates with impossible results. */
+  /** Returns the operation that returns first, then other candidates with impossible results. */
   #stuckOperations(): number[] {
     const firstToReturn = this.#timeline.operationAt(this.#timeline.firstReturn());
     const stuck = [firstToReturn];

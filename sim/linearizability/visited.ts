@@ -15,7 +15,7 @@ const fullWord = 0xffffffff;
  * offset and length of its part of the completed bitset.
  */
 const headerWords = 6;
-/** Limits the entries to 1 GiB, since growing copies them. */
+/** Limits the entries to 1 GiB in total, because growing the array copies all of them. */
 const wordsMax = 2 ** 28;
 
 function zobrist(i: number): number {
@@ -28,8 +28,8 @@ export class VisitedConfigurations {
   readonly #completed: Uint32Array;
   readonly #unknown: Uint32Array;
   /**
-   * Words of `#completed` before `#first` are all ones, and those from `#last` on are zero. Only
-   * the words between are stored. They are few, since operations are linearized roughly in call
+   * The range of `#completed` that is stored: the words before `#first` are all ones, and those
+   * from `#last` on are zero. The range is short, since operations are linearized roughly in call
    * order.
    */
   #first = 0;

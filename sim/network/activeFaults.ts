@@ -4,7 +4,7 @@
 export interface OutgoingMessage {
   readonly from: number;
   readonly to: number;
-  /** The link, and the message's sequence number on it. Both key the random draws. */
+  /** The link, and the message's sequence number on it. They are the key for its random draws. */
   readonly link: number;
   readonly number: number;
   /** The message type, such as `AppendEntriesRequest`. */

@@ -44,7 +44,7 @@ export interface SimulatedConnectionOptions {
   readonly clock: VirtualClock;
   readonly activeFaults: ActiveFaults;
   readonly seed: number;
-  /** Identifies the connection within its run, and keys its random draws. */
+  /** Identifies the connection within its run, and is the key for its random draws. */
   readonly key: readonly [link: number, count: number];
   readonly from: ConnectionEnd;
   readonly to: ConnectionEnd;
@@ -71,7 +71,7 @@ interface Direction {
 export class SimulatedConnection implements ForwardStream {
   readonly #options: SimulatedConnectionOptions;
   readonly #pending = new PendingRequests();
-  /** By request id, the callbacks to run if the connection breaks before the response is sent. */
+  /** The callbacks to run if the connection breaks before a response is sent, by request id. */
   readonly #goneCallbacks = new Map<number, () => void>();
   readonly #requests: Direction;
   readonly #responses: Direction;

@@ -57,7 +57,7 @@ export class Handshakes {
     });
   }
 
-  /** Creates the peer checks for a process that is opening its transport. */
+  /** Creates the `PeerVerifier` of a process that is opening its transport. */
   handsOf(endpoint: Endpoint, options: TransportOptions): PeerVerifier {
     if (!this.areTold) return new PeerVerifier(options, this.#stores);
     const knownStores = new Map(Object.entries(options.knownStores));
@@ -67,14 +67,16 @@ export class Handshakes {
     });
   }
 
-  /** Whether server `from` would talk to the current store of `to`. True if `to` has not opened. */
+  /**
+   * Whether server `from` accepts the current store id of `to`. True if `to` has not opened yet.
+   */
   accepts(from: number, to: number): boolean {
     const { ids, endpoints } = this.#options;
     const remote = endpoints[to]?.hands;
     return remote === undefined || endpoints[from]!.hands!.accepts(ids[to]!, remote.storeId);
   }
 
-  /** Whether server `to` admits `from` with this store id. Notifies a removed sender. */
+  /** Whether server `to` admits `from` with this store id. If `from` was removed, tells it so. */
   admits(to: number, from: number, storeId: string): boolean {
     const { ids, endpoints } = this.#options;
     const verifier = endpoints[to]!.hands!;
@@ -120,7 +122,7 @@ export class Endpoint implements ConnectionEnd {
   /** The inbound connections. */
   readonly connections: SimulatedConnection[] = [];
   isOpen = false;
-  /** The peer checks of this process; undefined until the endpoint opens. */
+  /** Verifies this process's peers in handshakes; undefined until the endpoint opens. */
   hands: PeerVerifier | undefined;
 
   constructor(hear: (run: () => void) => void) {
@@ -243,8 +245,8 @@ export class Network {
   }
 
   /**
-   * Connects a client to a server. The client shares the network faults of server `beside`, or of
-   * none if no server has that number. `onEnded` is called when the connection breaks.
+   * Connects a client to a server. The network faults of server `beside` also affect the client; if
+   * no server has that number, none do. `onEnded` is called when the connection breaks.
    */
   connect(client: number, to: number, onEnded: () => void, beside?: number): SimulatedConnection {
     const count = this.#ids.length;

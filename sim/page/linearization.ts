@@ -14,7 +14,7 @@ export interface Linearization {
   readonly explanation?: string;
 }
 
-/** A low limit on configurations, so that a page can be written in about a second. */
+/** The checker's limit on configurations. It is low, so that a page takes about a second. */
 const statesMax = 100_000;
 
 /** Checks a history, and returns the linearization points of the longest valid order. */

@@ -29,7 +29,7 @@ export interface PageRun {
   readonly schedule: string;
   /** The replay command. */
   readonly command?: string;
-  /** In order: the event with number n is at index n - 1. */
+  /** The events in order: the event with number n is at index n - 1. */
   readonly events: readonly PageEvent[];
   /** The state hierarchy of a server. */
   readonly chart: readonly ChartNode[];
@@ -142,7 +142,7 @@ function pageEvents({ servers, frames }: Film, trace: readonly TraceEvent[]): Pa
   });
 }
 
-/** Returns the server of an event. A loss belongs to the sender. */
+/** Returns the server that an event belongs to. For a lost message, that is the sender. */
 function serverOf(event: TraceEvent): ServerId | undefined {
   if (event.type === 'lost') return event.from;
   return 'server' in event ? event.server : undefined;
@@ -187,7 +187,7 @@ export interface LogPoint {
 /** A server: its roles and the growth of its log over time. */
 export interface Lane {
   readonly id: ServerId;
-  /** In time order. The server was down during any gaps. */
+  /** The server's roles over time, in order. Between two spans that do not touch, it was down. */
   readonly spans: readonly RoleSpan[];
   readonly log: readonly LogPoint[];
 }
@@ -211,7 +211,7 @@ function spansOf(steps: readonly StepEvent[], ends: readonly number[], endMs: nu
     const next = changes[index + 1];
     const until = next?.at ?? endMs;
     const diedAt = ends.find((end) => end >= at && end < until);
-    // If no end of the process was recorded, the span lasts until the next one.
+    // Unless the process died in the meantime, the span lasts until the next span starts.
     return { from: at, to: diedAt ?? until, role, term };
   });
 }
@@ -270,7 +270,7 @@ function categoryOf(messageType: string): Arrow['about'] {
 export interface Band {
   readonly name: string;
   readonly kind: string;
-  /** In virtual ms. `to` is the end of the run if the fault never healed. */
+  /** The time range, in virtual ms. `to` is the end of the run if the fault never healed. */
   readonly from: number;
   readonly to: number;
   /** The affected lanes, from 0. A fault without a target affects all. */
@@ -321,7 +321,7 @@ export interface Bar {
   readonly title: string;
   readonly output?: string;
   readonly from: number;
-  /** Omitted if the operation is still pending. */
+  /** The time at which the operation returned; omitted if it is still pending. */
   readonly to?: number;
   readonly outcome: 'done' | 'notDone' | 'unknown';
   /** The linearization point, in virtual ms. */

@@ -83,7 +83,10 @@ export interface LabelBox {
 const shiftMaxPx = 90;
 const clearancePx = 4;
 
-/** Returns the nearest x to the right where no line crosses the label, unless it is too far. */
+/**
+ * Returns the nearest x to the right at which no line crosses the label. If that is too far away,
+ * returns the label's preferred x.
+ */
 export function freeLabelX(
   lines: readonly LineSegment[],
   { x, width, top, bottom }: LabelBox,
@@ -216,8 +219,8 @@ export function messageShapes(run: PageRun, scale: Scale, layout: LaneLayout): M
 }
 
 /**
- * Reduces the arrows to the limit. Drops those with entries first, since the logs show the same,
- * and then samples the rest evenly, so that their density stays proportional.
+ * Reduces the number of arrows to the limit. First drops those that carry entries, since the drawn
+ * logs show the same information. Then samples the rest evenly, to keep their relative density.
  */
 function downsample(significant: readonly Arrow[]): readonly Arrow[] {
   if (significant.length <= arrowsMax) return significant;
@@ -421,7 +424,7 @@ export function barShapes(
   return { height: rows * barHeight, shapes: [...names, ...shapes] };
 }
 
-/** The label is drawn only if it ends before `labelLimitX`. */
+/** Draws one operation. Its label is drawn only if it ends before `labelLimitX`. */
 function barShape(
   { outcome, from, to, title, output, moment, isStuck }: Bar,
   scale: Scale,

@@ -3,7 +3,7 @@ import { darkPalette, lightPalette, type RunPalette } from './palette.js';
 
 const fonts = "font-family:-apple-system,'Segoe UI',Helvetica,Arial,'DejaVu Sans',sans-serif";
 
-/** Uses no CSS variables, which some SVG renderers do not support. */
+/** Returns the style sheet. It avoids CSS variables, which some SVG renderers do not support. */
 export function svgStyle(): string {
   const shapes = [
     `text{${fonts};font-size:12px}`,

@@ -7,7 +7,7 @@ const escapes: Readonly<Record<string, string>> = {
   '"': '&quot;',
 };
 
-/** Markup, and the characters that XML or HTML forbid even as character references. */
+/** Matches markup, and characters that XML or HTML forbid even as character references. */
 const unsafeCharacters = /[&<>"\p{Cs}\p{Noncharacter_Code_Point}]|(?![\t\n\r])\p{Cc}/gu;
 
 /** Escapes text for content or a double-quoted attribute. Forbidden characters become `?`. */

@@ -40,7 +40,7 @@ function scriptText(json: string): string {
   return json.replaceAll('<', '\\u003c');
 }
 
-/** Follows the system's colour scheme, unless the theme button overrides it. */
+/** Returns the CSS of both themes. The system's scheme applies unless the button overrides it. */
 function themeStyles(): string {
   const [lightProperties, darkProperties] = [
     customProperties(lightPalette),

@@ -20,7 +20,7 @@ const limitedLog = {
   settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0 },
   segmentBytes: 2_048,
 } as const;
-/** Eight times the labs' limit, which is what their test tolerates. */
+/** The limit on a server's Raft state. The labs' test tolerates eight times their nominal limit. */
 const raftStateBytesMax = 8_000;
 
 interface RoundOptions {
@@ -199,7 +199,7 @@ const onePartition = scenario('K20', 'OnePartition', largeStore, (lab) => {
   clerks.checkHistory(true);
 });
 
-/** A partitioned server receives a snapshot, and forms a majority with an up-to-date server. */
+/** A partitioned server receives a snapshot, then forms a majority with an up-to-date server. */
 const snapshotRpc = scenario('K21', 'SnapshotRPC', limitedStore, (lab) => {
   const clerks = new Clerks(lab);
   const clerk = clerks.clerk(0);

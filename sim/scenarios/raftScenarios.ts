@@ -58,7 +58,7 @@ function checkOnlyLeader(lab: Lab): number {
   return leader;
 }
 
-/** Commands are committed at indexes 1, 2 and 3, and nothing is committed there earlier. */
+/** Commands are committed at indexes 1, 2 and 3, and each index is empty until its command. */
 const basicAgree = scenario('R4', 'BasicAgree', { servers: 3 }, (lab) => {
   for (const index of [1, 2, 3]) {
     lab.checkUncommitted(index);
@@ -93,9 +93,9 @@ const concurrentStarts = scenario('R10', 'ConcurrentStarts', { servers: 3 }, (la
 });
 
 /**
- * Elections, agreement and idleness take few messages. As in the labs, a request and its response
- * are one RPC, except for agreement, where both count. The labs expect ten heartbeats a second to
- * each follower; our default of twenty is still within their limit.
+ * Elections, agreement and an idle cluster need few messages. As in the labs, a request and its
+ * response count as one RPC, but as two in the agreement check. The labs expect ten heartbeats a
+ * second to each follower; our default of twenty is still within their limit.
  */
 const rpcCount = scenario('R13', 'Count', { servers: 3 }, (lab) => {
   lab.checkOneLeader();
@@ -192,7 +192,7 @@ const failAgree = scenario('R8', 'FailAgree', { servers: 3 }, (lab) => {
   lab.agreeOn(107, 3, true);
 });
 
-/** Two of five servers commit nothing. Their entry may later survive or be replaced. */
+/** Two servers out of five cannot commit. Their entry may later survive or be replaced. */
 const failNoAgree = scenario('R9', 'FailNoAgree', { servers: 5 }, (lab) => {
   lab.agreeOn(10, 5);
   const leader = lab.checkOneLeader();
@@ -299,7 +299,7 @@ const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
   lab.agreeOn(1_000, 5, true);
 });
 
-/** In a majority where one server has a shorter log, the other is elected. */
+/** When the only two running servers have logs of different lengths, the longer log wins. */
 const persist3 = scenario('R16', 'Persist3', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3, true);
   const leader = lab.checkOneLeader();
@@ -353,12 +353,17 @@ function submitEverywhere(lab: Lab): number | undefined {
   return lab.numbers.filter((server) => lab.start(server, command) !== undefined).pop();
 }
 
-/** Usually a few ms; one time in ten, up to half the labs' election timeout. */
+/**
+ * Returns a random pause: usually a few ms; one time in ten, up to half the labs' election timeout.
+ */
 function pauseMs(lab: Lab): number {
   return lab.draw(1_000) < 100 ? lab.draw(500) : lab.draw(13);
 }
 
-/** Rounds of five concurrent agreements, then one of all servers over a reliable network. */
+/**
+ * Rounds of five concurrent commands on an unreliable network. Once the network is reliable, all
+ * servers agree on a final command.
+ */
 const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliable, (lab) => {
   const background = [];
   for (let round = 1; round < 50; round++) {
@@ -402,7 +407,9 @@ function churn(lab: Lab): void {
   );
 }
 
-/** Submits each command to all servers, and polls the index that the last leader assigned. */
+/**
+ * Submits each command to all servers, then waits for it at the index where it was last accepted.
+ */
 function* submitLoop(
   lab: Lab,
   client: number,
@@ -429,7 +436,7 @@ function* submitLoop(
 
 type VictimFault = 'none' | 'cut' | 'crash';
 
-/** The log stays short. */
+/** Snapshots keep the log short. */
 const snapshotBasic = snapshotScenario('R22', 'SnapshotBasic', 'none');
 /** A server that was disconnected receives a snapshot. */
 const snapshotInstall = snapshotScenario('R23', 'SnapshotInstall', 'cut');
@@ -473,7 +480,10 @@ function snapshotScenario(row: string, name: string, fault: VictimFault, unrelia
   });
 }
 
-/** In every third iteration the leader is the victim, and a follower gets the commands. */
+/**
+ * Applies the fault to a follower, and submits commands to the leader. In every third iteration the
+ * two swap roles.
+ */
 function runIteration(lab: Lab, leader: number, i: number, fault: VictimFault): void {
   const isLeaderVictim = i % 3 === 1;
   const other = lab.after(leader);

@@ -62,7 +62,7 @@ export class LocalTime {
     };
   }
 
-  /** Converts local to virtual ms, rounding up to 1/1,024 so that tiny timers advance the clock. */
+  /** Converts local to virtual ms. Rounds up to 1/1,024 ms, so even tiny timers advance time. */
   toVirtualMs(ms: number): number {
     for (const { amount, mattered } of this.#drifts) if (amount() !== 0) mattered();
     return Math.ceil((ms / this.#rate) * 1_024) / 1_024;
@@ -82,7 +82,7 @@ export class LocalTime {
 }
 
 export interface ClockedProcess {
-  /** Timers of a dead process do not fire. */
+  /** Whether the process is alive. The timers of a dead process do not fire. */
   readonly isAlive: () => boolean;
   /** Runs a due timer as soon as the process is able to. */
   readonly wake: (run: () => void) => void;

@@ -9,7 +9,7 @@ import {
 } from '../faults/overlappingFaults.js';
 import type { VirtualClock } from './virtualClock.js';
 
-/** Kinds of work, in resume order: unsent messages, expired timers, then queued inputs. */
+/** Kinds of queued work, in the order they run after a pause: unsent messages, timers, inputs. */
 const taskKinds = ['outputs', 'timers', 'inputs'] as const;
 
 type TaskKind = (typeof taskKinds)[number];
@@ -27,7 +27,7 @@ export class ProcessScheduler {
   #queues: Record<TaskKind, QueuedTask[]> = emptyQueues();
   /** The time of the last delayed task. Later tasks must not overtake it. */
   #delayedUntilMs = 0;
-  /** Counts processes, so that the tasks of a dead process are not run by its successor. */
+  /** Numbers the host's processes, so that a new process does not run a dead one's tasks. */
   #incarnation = 0;
 
   constructor(clock: VirtualClock) {

@@ -11,7 +11,10 @@ export interface ScheduledEvent {
 }
 
 export class VirtualClock {
-  /** The current cause, for tracing. Events capture it when scheduled and restore it when run. */
+  /**
+   * The number of the trace event that is the cause of whatever happens now. A scheduled event
+   * saves this value, and restores it when it runs.
+   */
   origin = 0;
   #nowMs = 0;
   #scheduledCount = 0;

@@ -38,7 +38,7 @@ export type DependencyKind =
   /** Real-time order: the other transaction began after this one ended. */
   | 'time';
 
-/** One edge of a cycle: a transaction's history index, and its dependency to the next one. */
+/** One edge of a cycle: a transaction's history index, and why it precedes the next transaction. */
 export interface WitnessStep {
   readonly transaction: number;
   readonly why: DependencyKind;
@@ -52,6 +52,6 @@ export type TransactionVerdict =
       readonly anomaly: AnomalyName;
       /** A one-line description. */
       readonly explanation: string;
-      /** A shortest cycle. The last transaction precedes the first. */
+      /** A shortest dependency cycle, as evidence. The last transaction precedes the first. */
       readonly witness: readonly WitnessStep[];
     };

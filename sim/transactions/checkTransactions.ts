@@ -13,7 +13,10 @@ import type { Transaction } from './transaction.js';
 
 const { 'written over': ww, read: wr, 'not seen': rw, time } = edgeKind;
 
-/** Cycle classes, most severe first: the edge kinds allowed for the first and the other edges. */
+/**
+ * The classes of cycles, most severe first. Each gives the edge kinds that are allowed for the
+ * first edge of a cycle, and those for its other edges.
+ */
 const cycleClasses: readonly {
   readonly first: number;
   readonly rest: number;

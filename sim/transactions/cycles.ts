@@ -6,7 +6,7 @@ export interface CycleStep {
   readonly edge: number;
 }
 
-/** The search budget, in edge visits. It is checked between rounds of the deepening search. */
+/** The search budget, in edge visits. It is checked between rounds of iterative deepening. */
 const stepsMax = 20_000_000;
 
 /** Maps each node to its strongly connected component (iterative Tarjan); -1 if on no cycle. */

@@ -20,7 +20,7 @@ export type Transaction = Operation<TransactionInput, TransactionOutput>;
 /** A transaction's externally visible accesses to one key. */
 export interface KeyAccess {
   readonly key: string;
-  /** The other transactions' values that it read, or undefined if it did not read the key. */
+  /** The values it read that other transactions appended; undefined if it did not read the key. */
   readonly seen: readonly ListValue[] | undefined;
   readonly appended: readonly ListValue[];
 }

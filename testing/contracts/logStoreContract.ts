@@ -509,7 +509,7 @@ const closingTests: ContractTests<LogStoreUnderTest> = {
       room: () => {},
     });
     for (let i = 1; i <= 20; i++) store.append(entriesWrite(i, [textEntry(i, 1, `${i}`)]));
-    // Checked inside the callback: an acknowledgement after it would be too late.
+    // Read the last acknowledgement inside the `close` callback: any later one is too late.
     const last = await new Promise((resolve) => store.close(() => resolve(acknowledged.at(-1))));
     check(failures.length === 0, `no write fails, but got ${String(failures)}`);
     check(last === 20, `all writes are acknowledged, but got ${String(acknowledged)}`);

@@ -27,7 +27,7 @@ import {
 const leaderTerm = 3;
 const hasArrived = (responses: readonly ForwardAnswer[]) => responses.length > 0;
 
-/** Each request gets exactly one response, and `unknown` only if it might have been executed. */
+/** Each request gets exactly one response. It is `unknown` only if the request may have run. */
 const responseTests: ContractTests<TransportPair> = {
   async 'responds to every request exactly once, even if responses come out of order'(pair) {
     const { stream, arrived } = await openStream(pair);
@@ -227,8 +227,9 @@ async function handshake(pair: TransportPair): Promise<Newcomer | Error> {
 }
 
 /**
- * Membership changes need the optional `reach` and `meet` (the handshake with a joining server).
- * A transport without them passes, but keeps the members that it was opened with.
+ * Tests of the optional methods that membership changes need: `reach` and `meet` (the handshake
+ * with a joining server). A transport without them passes, but keeps the members that it was opened
+ * with.
  */
 const reachTests: ContractTests<TransportPair> = {
   async 'connects to a server as soon as the log lists it'(pair) {

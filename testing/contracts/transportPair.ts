@@ -65,7 +65,7 @@ export async function awaitConnection(
   to: Transport,
   toId: ServerId,
 ): Promise<void> {
-  // Wait for the last heartbeat, identified by its term, so that none arrives after the return.
+  // Wait for the last heartbeat, identified by its term, so that none arrives after we return.
   let lastTerm = 0;
   let arrivedTerm = -1;
   const subscription = to.messages$.subscribe((message) => {

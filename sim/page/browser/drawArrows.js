@@ -6,14 +6,14 @@ import { firstAfter } from './runModel.js';
 
 /** The number of causes of the selected event that are highlighted. */
 export const highlightedCausesMax = 40;
-/** With fewer visible messages than this, all are drawn. */
+/** If fewer messages than this are visible, all of them are drawn. */
 const drawAllArrowsBelow = 700;
 /** Steps are drawn only if at most this many events are visible. */
 const stepsMax = 1_500;
 
 /**
- * Draws the visible messages. Those that arrive in the same pixel are drawn once, and heartbeats
- * that changed nothing only if few messages are visible.
+ * Draws the visible messages. Those that arrive in the same pixel are drawn once. Heartbeats that
+ * changed nothing are drawn only if few messages are visible.
  */
 /** @param {Drawing} drawing */
 export function drawArrows(drawing) {

@@ -41,7 +41,7 @@ function drawSpans({ canvas, viewport, colour }, { spans }, y) {
   }
 }
 
-/** Labels each term at its start or the left edge, clear of messages and with a halo. */
+/** Labels each term at its start, or at the left edge. Labels have a halo and avoid messages. */
 /** @param {Drawing} drawing */
 export function drawTerms(drawing) {
   const { canvas, model, layout, viewport, colour } = drawing;

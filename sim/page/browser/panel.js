@@ -154,7 +154,7 @@ function causesSection(model, index, goTo) {
     const label = `${serverId === undefined ? '' : `${serverId}: `}${event?.title}`;
     const causeButton = createButton(label, () => {
       goTo(cause);
-      // The panel was rebuilt, so this button is gone.
+      // Rebuilding the panel has removed this button, so move the focus to the lanes.
       elementById('lanes').focus();
     });
     return createElement('li', '', causeButton, ` ${formatTime(event?.at ?? 0)}`);

@@ -6,9 +6,9 @@ import { firstAfter } from './runModel.js';
 
 /** @typedef {import('./page.js').Page} Page */
 
-/** A pointer that moves less than this has clicked, in px. */
+/** A press counts as a click if the pointer moves less than this, in px. */
 const clickTolerancePx = 4;
-/** The hit radius, in px. */
+/** How close the pointer must be to an event to select it, in px. */
 const hitRadiusPx = 14;
 
 /** @param {Page} page */

@@ -104,7 +104,7 @@ export function firstWhere(count, predicate) {
   return low;
 }
 
-/** Returns, for each bar, the start time of the next bar in its row, in ms. */
+/** Returns, for each operation's bar, the start time of the next bar in its row, in ms. */
 /** @param {PageRun} run */
 function nextBarStarts({ bars, endMs }) {
   /** @type {Map<number, number>} */
@@ -119,7 +119,7 @@ function nextBarStarts({ bars, endMs }) {
   return nextStarts;
 }
 
-/** Assigns each band a row in which it overlaps no other. */
+/** Assigns each fault's band to a row in which it overlaps no other band. */
 /** @param {PageRun['bands']} bands */
 function assignBandRows(bands) {
   /** @type {number[]} */

@@ -45,7 +45,7 @@ export class Lab extends LabCluster {
 
   /**
    * Submits a command, waits until `servers` servers have applied it, and returns its index. An
-   * attempt times out after two seconds; with `retry`, attempts are repeated for ten.
+   * attempt times out after two seconds. With `retry`, it keeps trying for ten seconds.
    */
   agreeOn(command: unknown, servers: number, retry = false): number {
     return this.perform(this.agreement(command, servers, retry));

@@ -146,7 +146,7 @@ function isSameEntry(first: Entry, second: Entry): boolean {
 const lossPercent = 10;
 const requestDelayMaxMs = 26;
 
-/** Draw purposes that the simulator itself does not use. */
+/** The `purpose` keys for this file's random draws. The simulator itself does not use them. */
 const purposes = { loss: 101, lateness: 102, holding: 103, reordering: 104 } as const;
 
 /**
@@ -413,7 +413,7 @@ export class LabCluster extends LabTime {
     this.surroundings.weather.add({ touches, mattered: () => {} });
   }
 
-  /** Deferred, because the server is in the middle of applying an entry. */
+  /** Takes a snapshot in a separate event, because the server is still applying an entry. */
   #snapshotSoon(server: ServerId): void {
     const { actor } = this.#hosts.find(({ id }) => id === server)!;
     this.surroundings.clock.schedule(0, () => actor?.takeSnapshot());

@@ -4,7 +4,7 @@ import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioFailed.js';
 import { startTask, type Task, type TaskHandle } from './task.js';
 
-/** A draw purpose that the simulator itself does not use. */
+/** The `purpose` key for the labs' random draws. The simulator itself does not use it. */
 const labPurpose = 100;
 
 export abstract class LabTime {

@@ -1,7 +1,7 @@
 /** Coroutines that run alongside a scenario in virtual time. Each yields what it waits for. */
 import type { VirtualClock } from '../../time/virtualClock.js';
 
-/** A sleep in virtual ms, or a function that calls `resume` when the wait is over. */
+/** What a task waits for: a time in virtual ms, or a function that calls `resume` when done. */
 export type Pause = number | ((resume: () => void) => void);
 
 export type Task<T = void> = Generator<Pause, T, void>;
