@@ -58,7 +58,7 @@ function checkOnlyLeader(lab: Lab): number {
   return leader;
 }
 
-/** Commands are committed at indexes 1, 2 and 3, and each index is empty until its command. */
+/** Commands are committed at indexes 1, 2 and 3, each only after it has been submitted. */
 const basicAgree = scenario('R4', 'BasicAgree', { servers: 3 }, (lab) => {
   for (const index of [1, 2, 3]) {
     lab.checkUncommitted(index);
@@ -353,9 +353,7 @@ function submitEverywhere(lab: Lab): number | undefined {
   return lab.numbers.filter((server) => lab.start(server, command) !== undefined).pop();
 }
 
-/**
- * Returns a random pause: usually a few ms; one time in ten, up to half the labs' election timeout.
- */
+/** A random pause: usually a few ms, but one time in ten up to half the labs' election timeout. */
 function pauseMs(lab: Lab): number {
   return lab.draw(1_000) < 100 ? lab.draw(500) : lab.draw(13);
 }
@@ -407,9 +405,7 @@ function churn(lab: Lab): void {
   );
 }
 
-/**
- * Submits each command to all servers, then waits for it at the index where it was last accepted.
- */
+/** Submits each command to all servers, then polls the index at which it was last accepted. */
 function* submitLoop(
   lab: Lab,
   client: number,
