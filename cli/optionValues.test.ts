@@ -80,6 +80,7 @@ describe('option parsers', () => {
       expect(serversValue(text)).toEqual({ s1: 'localhost:1', s2: 'h:2' });
     expect(addressesValue('a:1, b:2,').map(addressText)).toEqual(['a:1', 'b:2']);
     expect(addressValue(' a:1, ')).toEqual({ host: 'a', port: 1 });
+    expect(addressValue('127.1:1')).toEqual({ host: '127.1', port: 1 });
   });
 
   it.each([
