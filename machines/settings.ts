@@ -4,7 +4,7 @@
 export interface Settings {
   /** The leader's heartbeat interval. */
   readonly heartbeatMs: number;
-  /** Delay before the leader announces a new commit index that no entries have carried. */
+  /** How long the leader waits for entries to carry a new commit index before it sends it alone. */
   readonly commitNoticeMs: number;
   /** Bounds of the random election timeout (§5.2). */
   readonly electionTimeoutMinMs: number;
@@ -26,14 +26,17 @@ export interface Settings {
    * a failure within the quorum delays commits by `commitNoticeMs`.
    */
   readonly thrifty?: boolean;
-  /** Limit on uncommitted bytes. A command that exceeds it is rejected, unless none are pending. */
+  /**
+   * Limit on uncommitted bytes. A command that would exceed it is rejected, unless nothing else is
+   * uncommitted.
+   */
   readonly uncommittedBytesMax: number;
   /**
-   * Takes a snapshot once this many bytes were applied since the last one, or that snapshot's size
-   * if it is larger. Each entry counts as its payload plus 128 bytes.
+   * A snapshot is taken once this many bytes were applied since the last one. If the last snapshot
+   * is larger, its size is the threshold instead. Each entry counts as its payload plus 128 bytes.
    */
   readonly snapshotAfterBytes: number;
-  /** Takes a snapshot once this many entries were applied since the last one. */
+  /** A snapshot is taken once this many entries were applied since the last one. */
   readonly snapshotAfterEntries: number;
   /** Maximum size of a snapshot chunk sent to a follower. */
   readonly chunkBytesMax: number;

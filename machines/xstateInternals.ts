@@ -75,8 +75,8 @@ export function innermostNode(snapshot: object): AnyStateNode | undefined {
 }
 
 /**
- * Returns a copy of a snapshot with another context. Its methods use `this`, so they can be shared.
- * The properties are listed explicitly for speed: see `patch.ts`.
+ * Returns a copy of a snapshot with another context. The copy can share the snapshot's methods,
+ * because they use `this`. The properties are listed explicitly for speed: see `patch.ts`.
  */
 export function withContext<S extends { readonly context: unknown }>(
   snapshot: S,
@@ -243,8 +243,8 @@ interface InvokeConfig {
 }
 
 /**
- * Whether actor logic comes from `fromPromise`. It has no marker, so this checks whether the logic
- * finishes on the event for a resolved promise.
+ * Whether actor logic comes from `fromPromise`. XState does not mark such logic, so this checks
+ * whether the logic finishes when it gets the event for a resolved promise.
  */
 export function isPromiseLogic(logic: unknown): boolean {
   const { transition } = Object(logic) as { transition?: (...args: readonly unknown[]) => unknown };

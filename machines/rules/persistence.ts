@@ -52,7 +52,10 @@ export function persistBase(context: ServerContext, base: LogBase): Persist {
   };
 }
 
-/** Returns the patch that advances `savedIndex` for a durable write, unless it was truncated. */
+/**
+ * Returns the patch that advances `savedIndex` when a write becomes durable. The patch is empty if
+ * the log was truncated after that write.
+ */
 export function savedIndexPatch(
   context: ServerContext,
   event: EventOf<'persisted'>,

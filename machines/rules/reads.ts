@@ -27,9 +27,10 @@ export function startReadRound(context: ServerContext, event: EventOf<'ReadReque
 }
 
 /**
- * Whether the leader holds a lease: a quorum acknowledged a request so recently that none of them
- * can have voted since. Followers withhold votes for the minimum election timeout after hearing
- * from the leader (thesis §6.4.1). TimeoutNow bypasses that rule, so it ends the lease.
+ * Whether the leader holds a lease: a quorum of servers acknowledged a request so recently that
+ * none of them can have voted since. Followers withhold votes for the minimum election timeout
+ * after hearing from the leader (thesis §6.4.1). TimeoutNow bypasses that rule, so sending it ends
+ * the lease.
  */
 export function holdsLease(context: ServerContext, event: EventOf<'ReadRequest'>): boolean {
   const { id, configuration, settings } = context;

@@ -41,7 +41,9 @@ export function isOverloaded(client: ClientContext, { bytes }: ClientEventOf<'as
   );
 }
 
-/** Whether a command can be sent immediately: none is queued, and the window has space. */
+/**
+ * Whether a command can be sent immediately: none is queued, and the in-flight window has space.
+ */
 export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boolean {
   const isNext = event.kind === 'command' && client.waiting.length === 0;
   return isNext && freeWindowSlots(client) > 0;
@@ -84,7 +86,7 @@ export function sendCommand(client: ClientContext, event: ClientEventOf<'ask'>):
 
 // ---- responses and timers
 
-/** Completes a request, and sends the queued commands that then fit in the window. */
+/** Completes a request, and sends the queued commands that now fit in the in-flight window. */
 export function settle(client: ClientContext, event: ClientEventOf<'answered'>): ClientRuleResult {
   const outcome = event.answer as CallOutcome;
   const remaining = withoutInFlight(client, findInFlight(client, event.number)!);
@@ -147,7 +149,10 @@ export function keepTime(client: ClientContext, { atMs }: ClientEventOf<'wake'>)
   ]);
 }
 
-/** Returns a timeout outcome. An unsent request reports why opening the session failed. */
+/**
+ * Returns a timeout outcome that quotes the last rejection. For a request that was never sent, it
+ * quotes the reason why the session could not be opened.
+ */
 function timedOut(client: ClientContext, request: ClientRequest): CallOutcome {
   const reason = request.reason || findInFlight(client, openRequestId)?.reason || '';
   const lastReasonText = reason === '' ? '' : `; the last answer was: ${reason}`;

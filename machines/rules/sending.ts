@@ -7,8 +7,8 @@ import { chunkSent, compacted, heartbeatIndex, maySend, type Progress, sent } fr
 import { send } from './persistence.js';
 
 /**
- * Sends entries from `nextIndex` until the window is full. Starts a snapshot transfer instead if
- * those entries were compacted (§7).
+ * Sends entries from `nextIndex` until the follower's in-flight window is full. Starts a snapshot
+ * transfer instead if those entries were compacted (§7).
  */
 export function sendEntries(
   context: ServerContext,

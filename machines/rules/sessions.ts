@@ -102,8 +102,9 @@ export function loseSession(
 }
 
 /**
- * Abandons an idle session and queues the command for a new one. If the old session had expired,
- * the command would end as `unknown`. The servers expire the old session on their own.
+ * Abandons an idle session and queues the command for a new one. The idle session may have expired,
+ * and a command sent in it would then end as `unknown`. The servers expire the abandoned session on
+ * their own.
  */
 export function leaveSession(client: ClientContext, event: ClientEventOf<'ask'>): ClientRuleResult {
   return keepWaiting({ ...client, sessionId: 0 }, event);

@@ -25,8 +25,8 @@ export function updateTerm(context: ServerContext, event: Message): RuleResult {
 }
 
 /**
- * Restarts a follower's election timer (§5.2). After voting, it allows time for the election to
- * finish. A healthy server that is a quorum by itself campaigns immediately.
+ * Restarts a follower's election timer (§5.2). If the follower has voted, the timeout allows time
+ * for the election to finish. A healthy server that is a quorum by itself campaigns immediately.
  */
 export function restartElectionTimer(context: ServerContext): RuleResult {
   const { id, configuration, disk, leaderId, votedFor } = context;

@@ -48,7 +48,7 @@ export function sendUnlessDeferred(
   return mayWait ? progress : sendEntries(context, to, progress, effects, nowMs);
 }
 
-/** Sends the deferred followers their backlog and clears the list until the next commit. */
+/** Sends the deferred followers their backlog. No follower is deferred until the next commit. */
 export function flushDeferredFollowers(
   context: ServerContext,
   leadership: Leadership,

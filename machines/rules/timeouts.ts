@@ -38,8 +38,9 @@ export function longestSilenceMs(context: ServerContext, nowMs: number): number 
 }
 
 /**
- * Returns the election timer of a candidate or voter that awaits the election's result. It doubles
- * with each failed election, up to four times, since peers' disks may be slower than this one.
+ * Returns the election timer of a candidate or voter that awaits the election's result. The timeout
+ * doubles with each failed election, at most four times, since the peers' disks may be slower than
+ * this server's.
  */
 export function electionResultTimer(context: ServerContext): SetTimer {
   const backoffFactor = 2 ** Math.min(2, Math.max(0, context.campaigns - 1));
@@ -60,7 +61,10 @@ export function estimatedElectionMs({ pace }: ServerContext): number {
   return 2 * (pace.syncMs + pace.pauseMs) + pace.roundTripMs;
 }
 
-/** Returns a timer of at least twice `expectedMs`, scaled by `slownessMin` to `slownessMax`. */
+/**
+ * Returns an election timer whose bounds are scaled up so that the minimum is twice `expectedMs`.
+ * The scale factor is kept between `slownessMin` and `slownessMax`.
+ */
 function electionTimer(
   { settings }: Pick<TimeoutInputs, 'settings'>,
   expectedMs: number,

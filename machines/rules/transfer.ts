@@ -19,8 +19,8 @@ export function shouldHandOver(context: ServerContext, event: EventOf<'timer.hea
 }
 
 /**
- * Chooses the target, and sends it TimeoutNow if it has caught up. Proposals are blocked during the
- * transfer so that it can catch up.
+ * Chooses the transfer target, and sends it TimeoutNow if it has caught up. Proposals are blocked
+ * during the transfer so that the target can catch up.
  */
 export function startTransfer(
   context: ServerContext,

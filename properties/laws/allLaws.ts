@@ -1,6 +1,6 @@
 /**
  * The complete list of invariants for one Raft group: protocol, disks, clients, membership and
- * liveness, plus the observers that only count situations.
+ * liveness. It also includes the observers, which check nothing and only count situations.
  */
 import type { Law } from '../../sim/law.js';
 import type { Model } from '../../sim/linearizability/model.js';

@@ -7,7 +7,10 @@ import type { Schedule } from '../../sim/schedule.js';
 const quietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
-/** Allowed fsyncs on slow disks. An election and its first commit take about ten per attempt. */
+/**
+ * The number of fsyncs for which the quiet period is extended on slow disks. Each attempt at an
+ * election and its first commit takes about ten.
+ */
 const syncsMax = 50;
 /** Duration of a permanent fault, longer than any quiet period, in ms. */
 export const lastingMs = 40_000;
@@ -31,7 +34,7 @@ function voteSaveMs({ slowDisksMs = [], segmentRecordsMax }: SpeedFactors): numb
   return (segmentRecordsMax === undefined ? 1 : 3) * maxOf([0, ...slowDisksMs]);
 }
 
-/** Whether each entry is sent only after the previous one is on a slow disk. */
+/** Whether the leader sends each entry only after a slow disk has saved the previous one. */
 function isStopAndWait({ slowDisksMs = [], settings = {} }: SpeedFactors): boolean {
   const { messagesInFlightMax, entriesPerMessageMax, bytesPerMessageMax } = settings;
   return (

@@ -90,7 +90,10 @@ export const required: readonly string[] = [
   'the cluster was left alone, and went on',
 ];
 
-/** Situations that occur once in several hundred runs. Required only from `manyRuns` runs on. */
+/**
+ * Situations that occur once in several hundred runs. They are required only of campaigns with at
+ * least `manyRuns` runs.
+ */
 export const requiredOfLongCampaigns: readonly string[] = [
   'recovery cut a torn batch off',
   'a leader with a bad disk was about to hand over',
@@ -106,7 +109,7 @@ export const requiredOfLongCampaigns: readonly string[] = [
 ];
 export const manyRuns = 3_000;
 
-/** Returns the situations required for `runs` runs whose count is zero. */
+/** Returns the situations that a campaign of `runs` runs had to reach but did not. */
 export function missedIn(sometimes: Readonly<Record<string, number>>, runs = 0): readonly string[] {
   const situations = runs < manyRuns ? required : [...required, ...requiredOfLongCampaigns];
   return situations.filter((situation) => sometimes[situation] === 0);

@@ -1,4 +1,4 @@
-/** A fault-free base schedule, and builders for the load and the faults of pinned schedules. */
+/** A fault-free base schedule, and builders for the load and faults of hand-written schedules. */
 import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/schedule.js';
 
 type FaultWindow = Schedule['windows'][number];

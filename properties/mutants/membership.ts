@@ -16,7 +16,7 @@ const withSpareServers: Schedule<number> = {
   quietMs: 4_000,
 };
 
-/** The pinned schedules of these mutants. */
+/** The pinned (hand-written) schedules that expose the membership mutants. */
 const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
   /** A newly elected leader with a slow disk is asked to remove a member. */
   B42: {
@@ -44,7 +44,7 @@ const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
       faultAt(1_012, 800, { kind: 'isolate', server: 'leader' }),
     ],
   },
-  /** The leader of two removes itself, and is cut off while only it has the last entry. */
+  /** The leader of two servers removes itself, and is cut off while only it has the last entry. */
   'members-last-entry': {
     ...withSpareServers,
     servers: 2,
@@ -72,8 +72,8 @@ const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
   },
   /**
-   * One of three servers misses the commits of the others. Then one of those loses its disk, and
-   * the other is cut off.
+   * One of three servers misses the entries that the other two commit. Then one of those two loses
+   * its disk, and the other is cut off.
    */
   B50: {
     ...withSpareServers,

@@ -13,13 +13,13 @@ export interface Mutant {
   readonly id: string;
   /** The bug, in one sentence. */
   readonly bug: string;
-  /** The invariants that it violates. Empty if no simulated run has exposed it. */
+  /** The invariants that the bug violates. Empty if no simulated run has exposed the bug. */
   readonly breaks: readonly string[];
   /** Changes to source text. */
   readonly text?: readonly TextChange[];
   readonly machine?: typeof server;
   readonly part?: MethodReplacement;
-  /** The kind of runs to search, if not runs of a single cluster. */
+  /** The kind of simulation in which to search for the bug (default: a single cluster). */
   readonly searchSpace?: SearchSpace;
   /** A hand-written schedule, for a bug that random search hits too rarely. */
   readonly pinned?: Schedule<number>;

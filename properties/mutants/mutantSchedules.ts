@@ -34,7 +34,7 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     ),
     load: commandsEvery(500, 980, 5),
   },
-  /** An isolated leader appends many entries. Its successor snapshots a shorter log. */
+  /** An isolated leader appends many entries. Its successor takes a snapshot of a shorter log. */
   B51: {
     ...faultFree,
     settings: { snapshotAfterEntries: 5, trailingEntriesMax: 0 },
@@ -137,7 +137,8 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
   },
   /**
-   * A leader crashes before saving its own vote. Its voter crashes too, and the third campaigns.
+   * A leader crashes before saving its own vote. The server that voted for it crashes too, and the
+   * third server campaigns.
    */
   B2: {
     ...faultFree,
@@ -214,8 +215,9 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(1_000, 60_000, { kind: 'deafen', server: 'leader' })],
   },
   /**
-   * Figure 8: a leader is cut off with uncommitted entries, and its successor right after its
-   * election. The first returns and is cut off when it commits; then the second leads again.
+   * Figure 8: a leader is cut off with uncommitted entries, and its successor is cut off right
+   * after being elected. The first leader returns, and is cut off as it commits. Then the successor
+   * leads again.
    */
   B16: {
     ...faultFree,
@@ -245,7 +247,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(1_000, 900, { kind: 'isolate', server: 'leader' })],
     load: commandsEvery(1_005, 1_030, 5),
   },
-  /** A follower that received nothing recovers just as the leader, with its lease, is cut off. */
+  /** A follower starts receiving messages again just as the lease-holding leader is cut off. */
   B13: {
     ...faultFree,
     settings: { leaseReads: true },

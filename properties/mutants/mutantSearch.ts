@@ -1,6 +1,6 @@
 /**
- * Searches for a violation caused by a mutant. Runs one random campaign for each seed, until a
- * violation or the budget ends it. Falls back to the mutant's pinned schedule.
+ * Searches for a violation caused by a mutant. For each seed, runs a random campaign until it finds
+ * a violation or uses up its budget. Falls back to the mutant's pinned (hand-written) schedule.
  */
 import type { Violation } from '../../sim/law.js';
 import type { Case, Found } from '../search/assertLaws.js';

@@ -64,7 +64,10 @@ function mutant(
   return { id: `transactions-${id}`, bug, breaks, text, searchSpace: transactionSpace, unitTest };
 }
 
-/** A mutant that the exhaustive test cannot detect, because it needs time or more groups. */
+/**
+ * A mutant that only the random search detects, because exposing it needs the passage of time or
+ * more groups than the exhaustive test has.
+ */
 function searchOnlyMutant(...args: Parameters<typeof mutant>): Mutant {
   const { unitTest: _none, ...rest } = mutant(...args);
   return rest;

@@ -94,7 +94,7 @@ export interface SearchResult<C = number> {
   readonly events: number;
   /** The failure with the shortest schedule, if any run failed. */
   readonly found: Failure<C> | undefined;
-  /** How often each situation occurred that exercises an invariant. */
+  /** For each situation that exercises an invariant, how often it occurred. */
   readonly sometimes: Readonly<Record<string, number>>;
   /** The required situations that never occurred. Their invariants were not exercised. */
   readonly missed: readonly string[];

@@ -54,7 +54,7 @@ export interface Campaign<C = number> {
   /** How many runs violated each invariant. */
   readonly broken: Readonly<Record<string, number>>;
   readonly faults: Readonly<Record<string, FaultCount>>;
-  /** How often each situation occurred that exercises an invariant. */
+  /** For each situation that exercises an invariant, how often it occurred. */
   readonly sometimes: Readonly<Record<string, number>>;
   /** The required situations that never occurred. */
   readonly missed: readonly string[];
@@ -129,7 +129,7 @@ export function merged<C>(
   };
 }
 
-/** Returns the kept failure with the shortest schedule. */
+/** Returns the campaign's failure with the shortest schedule. */
 export function clearest<C>({ failures }: Campaign<C>): Failure<C> | undefined {
   const size = ({ case: { schedule } }: Failure<C>) =>
     schedule.windows.length + schedule.load.length + schedule.deviations.length;
@@ -143,8 +143,8 @@ export function drawn<C>(
   number: number,
 ): Case<C> {
   const runSeed = mixSeed(seed, number);
-  // fast-check biases its first values toward small and extreme ones. Allow that in a third of
-  // runs.
+  // fast-check biases its first values toward small and extreme ones. Keep that bias in only a
+  // third of the runs.
   const arbitrary = number % 3 === 0 ? schedules : fc.noBias(schedules);
   const [schedule] = fc.sample(arbitrary, { seed: runSeed, numRuns: 1 });
   return { schedule: schedule!, seed: runSeed >>> 1 };

@@ -30,7 +30,7 @@ interface ChainLink<C> {
   readonly reads: readonly unknown[];
 }
 
-/** Preferred targets: the leader, its successor, and the servers that they depend on. */
+/** Preferred fault targets: the leader, its successor, and the servers that they depend on. */
 const keyTargets: readonly Target[] = [
   'leader',
   'elected',

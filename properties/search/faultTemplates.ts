@@ -12,7 +12,7 @@ import { targetedSchedules } from './targetedSchedules.js';
 /** Leases that expire before the next heartbeat. */
 const shortLeases = { leaseReads: true, clockDriftPercentMax: 85 };
 
-/** Faults for a leader that is serving reads. Pauses are most likely, since they leave it stale. */
+/** Faults for a leader that serves reads. Pauses are drawn most often, as they leave it stale. */
 const leaderFaultKinds = [
   ...(['pause', 'pause', 'stall', 'isolate', 'mute', 'deafen', 'transfer'] as const),
 ];
@@ -96,7 +96,7 @@ function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Reques
             during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
           ],
           load: [
-            // These commands leave the successor behind at the moment when it is chosen.
+            // These commands make the successor's log lag at the moment when it is chosen.
             ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
             ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
             ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),

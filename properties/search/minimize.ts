@@ -14,8 +14,8 @@ import type { Schedule } from '../../sim/schedule.js';
 export type FindViolation<C> = (schedule: Schedule<C>) => Violation | undefined;
 
 /**
- * Returns a smaller schedule that still fails. Unless `playsMax` runs are used up first, no single
- * part of it can be removed.
+ * Returns a smaller schedule that still fails. The result is minimal (no single part of it can be
+ * removed), unless the budget of `playsMax` runs is used up first.
  */
 export function minimize<C>(
   failing: Schedule<C>,
@@ -50,7 +50,7 @@ export function minimize<C>(
   }
   removeTriggers(windows, tryWindows);
   shortenFaults(windows, tryWindows);
-  // A fault that was needed next to long faults may be redundant next to short ones.
+  // Try again: now that the faults are shorter, some of them may have become redundant.
   removeElements(windows, tryWindows);
   return best;
 }

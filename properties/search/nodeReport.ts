@@ -7,8 +7,8 @@
 const platform = (globalThis as { process?: typeof process }).process;
 
 /**
- * Writes `files` into `folder`, creating it if needed. Returns the folder, or the error: throwing
- * it would hide the failure that is being reported.
+ * Writes `files` into `folder`, creating it if needed. Returns the folder. An error is returned
+ * instead of thrown, because throwing would hide the failure that is being reported.
  */
 export function writeReport(folder: string, files: ReadonlyMap<string, string>): string | Error {
   const fs = platform?.getBuiltinModule?.('node:fs');

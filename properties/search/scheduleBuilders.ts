@@ -67,8 +67,8 @@ export function isolated(
 }
 
 /**
- * Crashes a server. Isolation would not do: a server that was isolated expects an equally long
- * silence from its leader again, and rejects pre-votes meanwhile.
+ * Crashes a server. Isolating it instead would have a side effect: it would expect its leader to be
+ * silent for that long again, and would reject pre-votes in the meantime.
  */
 export function crashed(at: number, server: number, dur: number): FaultWindow {
   return faultFrom(at, { kind: 'crash', server }, dur);

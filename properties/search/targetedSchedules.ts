@@ -115,7 +115,7 @@ const firstCampaigns = [
 
 /**
  * A follower with delayed disk callbacks gets the first chunk of a snapshot, and then a newer
- * snapshot from another leader. The newer state is eight digits shorter.
+ * snapshot from another leader. The newer snapshot is smaller: its sum has eight digits fewer.
  */
 function slowDiskCallbacks(chunkBytesMax: number): Schedule<number> {
   const windows = [
@@ -134,7 +134,10 @@ function slowDiskCallbacks(chunkBytesMax: number): Schedule<number> {
   });
 }
 
-/** A slow disk is still storing a snapshot when a new leader's, eight digits longer, arrives. */
+/**
+ * A slow disk is still storing a snapshot when a new leader's snapshot arrives. The newer snapshot
+ * is larger: its sum has eight digits more.
+ */
 function slowSnapshotCommit(chunkBytesMax: number): Schedule<number> {
   const windows = [
     ...firstLeads,
@@ -159,7 +162,10 @@ function diskFullDuringSnapshot(chunkBytesMax: number): Schedule<number> {
   return threeServerSchedule(900, [...thirdServerDown, full], { settings, load: loadDuringOutage });
 }
 
-/** The first server's votes are lost. The second wins, but cannot reach it for `silenceMs`. */
+/**
+ * The votes for the first server are lost. The second server wins, but cannot reach the first for
+ * `silenceMs`.
+ */
 function secondIsElected(silenceMs: number): FaultWindow[] {
   return [
     ...firstLeads,
@@ -186,13 +192,14 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   'candidate: InstallSnapshotResponse line 2': snapshotStorm,
 
   'leader: PreVoteResponse line 1': lateRequest(400),
-  // The newer term has no leader. The late pre-vote's response is lost, but not the late vote's.
+  // The newer term has no leader. The response to the delayed pre-vote request is lost, but the
+  // response to the delayed vote request arrives.
   'leader: RequestVoteResponse line 1': lateRequest(
     400,
     dropMessages(300, 'RequestVoteResponse', 300),
     dropMessages(530, 'PreVoteResponse'),
   ),
-  // By then the leader has lost contact with its quorum and stepped down.
+  // The same, but the leader has lost its quorum and stepped down before the response arrives.
   'follower: RequestVoteResponse line 1': lateRequest(
     600,
     dropMessages(300, 'RequestVoteResponse', 500),
@@ -306,7 +313,7 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   'storing: snapshotFailed line 1': diskFullDuringSnapshot(50),
   'completing: snapshotFailed line 1': diskFullDuringSnapshot(128 * 1_024),
 
-  // The newer snapshot arrives in one chunk, or in several like the older one.
+  // The newer snapshot arrives either in one chunk or, like the older one, in several.
   'storing: chunk line 1': slowDiskCallbacks(298),
   'storing: chunk line 2': slowDiskCallbacks(74),
   // The first snapshot is complete, and the disk is still committing it.

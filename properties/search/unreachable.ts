@@ -1,7 +1,7 @@
 /**
  * The transitions that no campaign can take, each with the reason. They stay in the charts because
- * the reasons lie outside them: in other servers, the actor or the simulated network. An invariant
- * checks these reasons at every step.
+ * they are ruled out only by things outside the charts: other servers, the actor or the simulated
+ * network. An invariant checks these reasons at every step.
  */
 import type { ServerStep } from '../../actors/serverActor.js';
 import type { ServerId } from '../../machines/entry.js';

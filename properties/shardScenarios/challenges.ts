@@ -1,4 +1,4 @@
-/** The MIT labs' challenge tests: moved data is deleted, and failed groups block no others. */
+/** The MIT labs' challenge tests: moved data is deleted, and a failed group blocks no other. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys, slotOf } from './lab/shardClerks.js';
@@ -6,7 +6,10 @@ import type { ShardLab } from './lab/shardLab.js';
 import { ExpectedValues, writeKeys } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** Three replicas of thirty 1,000-byte values, plus allowances for logs and migrating data. */
+/**
+ * Storage limit: three replicas of thirty 1,000-byte values, plus allowances for logs and migrating
+ * data.
+ */
 const storedBytesMax = 3 * ((30 - 3) * 1_000 + 2 * 3 * 1_000 + 6_000);
 
 /** Groups delete the shards that they have given away. */

@@ -45,7 +45,7 @@ export const rejection: ShardScenario = {
   },
 };
 
-/** Eight times the labs' log size limit. */
+/** The largest allowed log size: eight times the size at which the labs take a snapshot. */
 const raftStateBytesMax = 8_000;
 
 /** After a group has left, another serves its data, and it can be shut down. */
@@ -235,7 +235,7 @@ export const concurrentChanges2 = appendScenario(
 
 /**
  * All groups crash repeatedly during plan changes, for twelve seconds. Half of the pauses are short
- * enough to catch shards in flight, which move faster here than in the labs.
+ * enough for a crash to hit shards in transit, because shards move faster here than in the labs.
  */
 export const concurrentChanges3 = appendScenario(
   { row: 'S8', name: 'Concurrent3', limit: 300 },

@@ -92,8 +92,8 @@ export const concurrentChanges: ShardScenario = {
 };
 
 /**
- * Shards move only to joining groups and from leaving ones. Uses all slots, because with ten shards
- * and ten groups nothing would move.
+ * Shards move only to joining groups and from leaving ones. The scenario uses every slot as a
+ * shard, because with ten shards and ten groups nothing would move.
  */
 export const minimalTransfer: ShardScenario = {
   row: 'C5',

@@ -8,7 +8,7 @@ import { startWorkload } from './lab/workload.js';
 import { changeEveryMs, setUpStore, sixtyKeys } from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** A change completes only when every group has its shards, so not while one of them is down. */
+/** A change completes only when every group has its shards, so it waits while a group is down. */
 export const joinLeaveWhileDown: ShardScenario = {
   row: '5B1',
   name: 'JoinLeave',
@@ -115,7 +115,7 @@ function concurrentScenario(row: string, name: string, unreliable: boolean): Sha
 interface RecoveryOptions {
   readonly rounds: number;
   readonly unreliable?: boolean;
-  /** The number of clients that access random keys for a minute meanwhile. */
+  /** The number of clients that access random keys for a minute during the scenario. */
   readonly clerks?: number;
 }
 

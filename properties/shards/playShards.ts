@@ -79,7 +79,10 @@ const sumsModel: Model<number, Add | undefined, number> = {
   },
 };
 
-/** Per-group invariants: only that replicas agree. The single-cluster search checks the rest. */
+/**
+ * Within a group, only the agreement of replicas is checked. The single-cluster search checks the
+ * other invariants.
+ */
 export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
 export const shardLaws: readonly GroupsLaw[] = [

@@ -14,7 +14,10 @@ import { moveCommand, planCommand } from './playShards.js';
 
 /** The duration of the phase with moves and faults, in virtual ms. */
 const forMs = 2_500;
-/** The time that a group gets to recover after the faults, and again to finish its work. */
+/**
+ * The time, in ms, that a group gets to recover after the faults. It then gets the same time again
+ * to finish its work.
+ */
 const quietMs = 4_000;
 /** By this time the groups have usually elected leaders. */
 const readyMs = 500;
@@ -169,7 +172,10 @@ function midMoveTime(): fc.Arbitrary<MidMoveTime | null> {
   return fc.option(fc.record({ wish: fc.nat(9), afterMs: fc.nat(15) }), { freq: 2 });
 }
 
-/** Resolves a time during a move. Moves through the plan start later, so the delay is scaled. */
+/**
+ * Converts a time during a move to an absolute time. A move that is requested through the plan
+ * starts later than a direct one, so its delay is multiplied.
+ */
 function resolveMidMoveTime(
   { wish: moveIndex, afterMs }: MidMoveTime,
   requests: readonly MoveRequest[],

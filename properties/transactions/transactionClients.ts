@@ -50,7 +50,7 @@ export class TransactionClients {
     'several groups were read without their logs': 0,
     'and that took more than one attempt': 0,
   };
-  /** For clients that do not crash. Batches as soon as one transaction is in flight. */
+  /** Batches the transactions of clients that do not crash, whenever one is already in flight. */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #names: readonly string[];

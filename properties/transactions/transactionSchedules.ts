@@ -12,7 +12,10 @@ import type { TransactionRequest } from './transactionClients.js';
 
 /** The duration of the phase with transactions and faults, in virtual ms. */
 const forMs = 2_500;
-/** The time that a group gets to recover after the faults, and again to finish its work. */
+/**
+ * The time, in ms, that a group gets to recover after the faults. It then gets the same time again
+ * to finish its work.
+ */
 const quietMs = 4_000;
 /** When the shards are distributed, and when the groups are usually ready for transactions. */
 const spreadMs = 500;

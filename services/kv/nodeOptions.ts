@@ -1,7 +1,10 @@
 /** The Node flags for a server process, used by `start` and by the benchmarks. */
 import { availableParallelism } from 'node:os';
 
-/** V8 uses four helper threads regardless of the CPU count. This leaves one CPU to the server. */
+/**
+ * The number of V8 helper threads, chosen to leave one CPU to the server. By default V8 uses four,
+ * regardless of the CPU count.
+ */
 const helperThreadCount = Math.max(1, Math.min(4, availableParallelism() - 1));
 
 /**

@@ -1,4 +1,4 @@
-/** The invariants that clients rely on: outcomes are true, and each request executes once. */
+/** The invariants that clients rely on: reported outcomes are true, and no request runs twice. */
 import type { Law } from '../../../sim/law.js';
 import { definiteOutcomes } from './definiteOutcomes.js';
 import { exactlyOnce } from './exactlyOnce.js';

@@ -1,7 +1,7 @@
 /**
  * Linearizability (Herlihy and Wing 1990): some total order of all client operations, each placed
  * between its call and its response, explains every result. It is checked on the whole history at
- * the end of a run. A check that exceeds its limits is reported as a separate violation.
+ * the end of a run. If the checker exceeds its limits, that is reported as a separate violation.
  */
 import type { Law } from '../../../sim/law.js';
 import {

@@ -5,8 +5,8 @@ import type { CommandId, Law, ObservedClientEvent, Watch } from '../../../sim/la
 
 /**
  * A client must retry a request under the same id. If a request was sent under several ids, at most
- * one of them may be executed (thesis §6.3). Exactly Once checks each id separately, and would miss
- * that.
+ * one of them may be executed (thesis §6.3). The Exactly Once invariant checks each id separately,
+ * so it would miss a request that is executed under two ids.
  */
 export const oncePerRequest: Law = {
   name: 'Once Per Request',

@@ -1,14 +1,14 @@
 /**
  * Sessions are a function of the log (thesis §6.3): the outcome of a session command depends only
  * on the entries before it. The check builds its own session table from the applied entries. It
- * does not know the table's capacity or the session lifetime, so it lets a session expire at any
- * entry, but only permanently and in LRU order.
+ * does not know the table's capacity or the session lifetime, so it accepts that a session expires
+ * at any entry. But sessions must expire in LRU order, and must stay expired.
  */
 import type { Applied } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
-/** The documented size of a session's sequence window, from its first unacknowledged command. */
+/** The documented number of sequences a session may use, from its first unacknowledged one on. */
 const requestsInFlightMax = 256;
 
 export const sessionsFollowTheLog: Law = {
@@ -35,7 +35,7 @@ class SessionsWatch implements Watch {
   #lastIndex = 0;
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
-    // The first server to apply an entry has applied the previous one, so entries arrive in order.
+    // Only the first application of each entry counts. First applications occur in log order.
     if (entry.index <= this.#lastIndex) return undefined;
     this.#lastIndex = entry.index;
     const { kind, sessionId, index } = entry;

@@ -1,7 +1,7 @@
 /**
- * A model of each server's disk, built from outside. A write counts only once it has been reported
- * durable, and a restart reveals the real content. The durability invariants use this model instead
- * of trusting the servers' own state.
+ * A model of each server's disk, built by observing its writes. A write counts only once it has
+ * been reported durable, and a restart reveals the real content. The durability invariants use this
+ * model instead of trusting the servers' own state.
  */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { ServerContext } from '../../../machines/context.js';
@@ -107,7 +107,7 @@ export class DurableDisks {
     return before;
   }
 
-  /** Marks a disk as damaged. A running server keeps writing to it. */
+  /** Marks a disk as damaged. Its model is kept, since a running server still writes to it. */
   forget(server: ServerId): void {
     this.#damagedServers.add(server);
   }

@@ -43,7 +43,7 @@ class DurableVotesWatch implements Watch {
     }
     const previous = step.before!.context;
     const { votesGranted, currentTerm, configuration, leadership } = step.after.context;
-    // Pre-votes are counted in the previous term and are not saved.
+    // Skip pre-votes: they are counted before the term is incremented, and are not saved.
     const isCandidate = previous.votedFor === server && previous.currentTerm === currentTerm;
     if (!isCandidate) return undefined;
     if (votesGranted !== previous.votesGranted && countsRealVotes(step)) {

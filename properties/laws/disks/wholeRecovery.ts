@@ -77,7 +77,7 @@ class WholeRecoveryWatch implements Watch {
 
 /**
  * Returns how many pending writes survived completely (a part of the next may have survived too).
- * Returns the largest count that matches the recovered state, or undefined if none does.
+ * If several counts match the recovered state, returns the largest; if none does, undefined.
  */
 function countSurvivingWrites(expected: DurableDisk, state: RecoveredState): number | undefined {
   const disk = expected.copy();

@@ -7,9 +7,9 @@ import type { Law, Watch } from '../../../sim/law.js';
 import { voterSetsOf } from './voterSets.js';
 
 /**
- * An id names one store forever. Once a removal is committed, every later configuration excludes
- * the id and lists it as retired. Otherwise a late response from the old server could be mistaken
- * for one from the new server.
+ * A server id is never reused. Once a removal is committed, every later configuration excludes the
+ * id and lists it as retired. Otherwise a late response from the old server could be mistaken for
+ * one from a new server with the same id.
  */
 const retiredForGood: Law = {
   name: 'Retired for Good',

@@ -8,7 +8,7 @@ import type { Law } from '../../../sim/law.js';
 
 interface Committed {
   readonly entryTerm: number;
-  /** The term of the first server that committed the entry. */
+  /** The term that the first server to commit the entry was in at that time. */
   readonly inTerm: number;
 }
 

@@ -38,7 +38,7 @@ class LogMatchingWatch implements Watch {
     if (log === previousLog) return undefined;
     for (const effect of effects) {
       if (effect.type === 'restore') {
-        // The entries kept after an installed snapshot must continue it.
+        // The entries that are kept after a snapshot is installed must follow on from the snapshot.
         const violation = this.#checkEntries(server, log, log.slice(log.firstIndex, 1));
         if (violation !== undefined) return violation;
       }

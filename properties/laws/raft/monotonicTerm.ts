@@ -1,4 +1,7 @@
-/** A server's term only grows (§5.1). A restart may lose only a term that it did not lead. */
+/**
+ * A server's term only grows (§5.1). A restart may lower it, but never below a term in which the
+ * server was the leader.
+ */
 import type { ServerId } from '../../../machines/entry.js';
 import type { Law } from '../../../sim/law.js';
 

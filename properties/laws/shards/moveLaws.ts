@@ -130,7 +130,10 @@ export function planComesTrue(view: ShardView): GroupsLaw {
   };
 }
 
-/** Describes the first difference from the newest plan. Undefined if there is none, or no plan. */
+/**
+ * Describes the first difference from the newest plan. Returns undefined if there is no difference
+ * or no plan.
+ */
 function difference(statuses: readonly (readonly [string, ShardStatus])[]): string | undefined {
   const plans = statuses.map(([, { plan }]) => plan);
   const plan = plans.reduce((newest, candidate) =>

@@ -1,8 +1,11 @@
-/** Atomicity of cross-group transactions, checked on the newest states once none is in flight. */
+/**
+ * Atomicity of cross-group transactions. It is checked on each group's newest state, once no
+ * transaction is in flight.
+ */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 
-/** The view that the atomicity invariant has of transactions. */
+/** How the atomicity invariant inspects the state of transactions. */
 export interface TransactionView {
   /** Returns how many steps each transaction has applied in this group's shards, by name. */
   doneIn(machine: StateMachine<any, any, any, any>): ReadonlyMap<string, number>;

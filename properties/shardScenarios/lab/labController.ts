@@ -63,7 +63,7 @@ export const firstGroupPlanner: PlannerAdapter = {
   },
 };
 
-/** Makes one call at a time, each as a task. */
+/** A client of the cluster that holds the plan. It makes one call at a time, each as a task. */
 export class LabController {
   readonly #client: LabClient;
   readonly #planning: PlannerAdapter;
@@ -110,7 +110,7 @@ export class LabController {
   }
 }
 
-/** A group that does not respond within this time, in ms, counts as not converged. */
+/** A group that does not report its status within this time, in ms, has not reached the plan. */
 const statusTimeoutMs = 500;
 const pollMs = 20;
 

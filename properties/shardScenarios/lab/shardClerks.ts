@@ -70,7 +70,7 @@ export class ShardClerks {
     return clerkOf((input) => this.history.record(client, input, router.send(input)));
   }
 
-  /** A clerk that sends all requests to one group, retrying until that serves them. */
+  /** A clerk that sends all requests to one group, and retries until that group serves them. */
   pinnedClerk(group: number): Clerk {
     const client = this.#clerkCount++;
     const router = new ClerkRouter(this.#lab, groupName(group));

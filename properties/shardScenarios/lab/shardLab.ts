@@ -45,9 +45,12 @@ function* broadcastPlans(lab: LabTime, controller: LabController, groups: LabCli
 }
 
 const servers = 3;
-/** A network location beside no server, so that cutting off a server spares clients and groups. */
+/**
+ * The network location of clients and of links between groups. No server shares it, so cutting off
+ * a server does not cut them off too.
+ */
 const besideNoServer = servers;
-/** The random stream from which each cluster's seed is drawn. */
+/** The id of the random stream from which each cluster's seed is drawn. */
 const clusterPurpose = 110;
 
 /** The setup of a sharding scenario. */

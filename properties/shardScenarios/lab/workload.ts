@@ -98,7 +98,10 @@ export function writeKeys(lab: ShardLab, keys: readonly string[], length: number
 
 /** Pending requests must complete within this time after the workload stops, in ms. */
 export const settledWithinMs = 20_000;
-/** Maximum pause between calls, in ms per clerk. Scaling keeps the total request rate constant. */
+/**
+ * Maximum pause between a clerk's calls, in ms. It is multiplied by the number of clerks, which
+ * keeps the total request rate constant.
+ */
 const pauseMsPerClerk = 10;
 
 export interface WorkloadOptions {

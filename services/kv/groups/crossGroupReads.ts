@@ -1,6 +1,7 @@
 /**
  * Read-only commands on keys of several groups. They read a consistent snapshot without a log
- * entry: first optimistically from local replicas where possible, then validated with each group.
+ * entry: the keys are read optimistically, from local replicas where possible, and each group then
+ * validates its part.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { TimeSlicer } from '../../../actors/timeSlicer.js';
@@ -66,7 +67,7 @@ export class CrossGroupReads {
       return done({ type: 'notDone', reason: `group ${outcome.group} does not answer` });
     }
     const { whole: value, isRepeated } = outcome;
-    // This read was retried, so later reads may have seen an older state.
+    // If this read was retried, reads submitted after it may have seen an older state.
     const orderingInfo = isRepeated && {
       logName: `read ${++this.#retryCount}`,
       wasRedirected: true,
@@ -82,7 +83,7 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
   readonly #command: Uint8Array;
   readonly #options: CrossGroupReadsOptions;
   readonly #readings: ReadValidationBatcher;
-  /** Released after use to save memory, because many reads can be pending. */
+  /** The command, split by group. Released after use, because many reads can be pending. */
   #split: SplitCommand | undefined;
 
   constructor(

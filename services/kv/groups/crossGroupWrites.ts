@@ -33,7 +33,10 @@ export interface CrossGroupWritesOptions {
   readonly timeoutMs: number;
 }
 
-/** The first entry of a transaction holds the whole command; 64 KiB is left for overhead. */
+/**
+ * Maximum command size. A transaction's first entry holds the whole command, so 64 KiB is left for
+ * overhead.
+ */
 const bytesMax = defaultRedisLimits.commandBytesMax - 64 * 1024;
 const commandTooLong = errorReply(
   `ERR a command over several groups takes at most ${bytesMax} bytes; it was not run`,
@@ -82,7 +85,8 @@ export class CrossGroupWrites {
       size: command.length,
       ...(initialSplit.hasConstantReply && { merge: (commands) => [mergeCommands(commands)] }),
     };
-    // No single log index applies, and later reads may have seen an older state.
+    // A transaction has no single log index, and reads submitted after it may have seen an older
+    // state.
     const orderingInfo = {
       logName: `transaction ${++this.#transactionCount}`,
       wasRedirected: true,

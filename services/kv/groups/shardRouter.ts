@@ -1,10 +1,11 @@
 /**
- * Sends a request to the group that owns its slots, and retries after a redirect, which guarantees
- * that the request had no effect. It waits at most `timeoutMs` for slots that no group serves.
+ * Sends a request to the group that owns its slots. After a redirect it retries, which is safe
+ * because a redirected request had no effect. It waits at most `timeoutMs` for slots that no group
+ * serves.
  *
  * A request for slots that have just started migrating goes to the destination group. It usually
- * lands after the entry that delivers the slots, so it need not wait for the source to finish the
- * move.
+ * enters the log after the entry that delivers the slots, so it need not wait for the source group
+ * to finish the move.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shardable/shardable.js';
@@ -24,13 +25,13 @@ const pollIntervalMs = 2;
 const backoffMaxMs = 50;
 
 /**
- * A request for a migrating slot is retried after this time even if the local status still shows
- * the migration, because the local server may lag behind its leader. In ms.
+ * A request for a migrating slot is retried after this many ms, even if the local status still
+ * shows the migration, because the local server may lag behind its leader.
  */
 const localStatusTrustMs = 20;
 
 /**
- * Requests go to the destination only this long after a move began, in ms. A slower move suggests
+ * For how many ms after a move began requests are sent to its destination. A slower move suggests
  * that the destination is down, and a command sent there would have an unknown outcome.
  */
 const followMoveMs = 100;
@@ -53,8 +54,8 @@ export interface SlotRequest {
   readonly done: (outcome: PortOutcome) => void;
   readonly whenRoom?: Parameters<CommandPort['query']>[2];
   /**
-   * If set, it is called instead of retrying and instead of `done`, so the caller can split the
-   * request.
+   * If set, a redirect calls this function instead of `done`, and the request is not retried. The
+   * caller can then split the request.
    */
   readonly onRedirect?: (() => void) | undefined;
 }
@@ -74,7 +75,7 @@ export class ShardRouter {
   readonly #options: ShardRouterOptions;
   readonly #writes: CrossGroupWrites;
   readonly #reads: CrossGroupReads;
-  /** Were refused, and are to be tried again. */
+  /** The rejected requests that wait to be retried. */
   #retryQueue: RoutedRequest[] = [];
 
   constructor(options: ShardRouterOptions) {

@@ -35,7 +35,10 @@ export interface GroupReconcilerOptions {
 /** Interval between reconciliation passes, in ms. */
 const passIntervalMs = 250;
 
-/** How long new groups wait for a leaderless one, in ms. Joining together moves fewer slots. */
+/**
+ * How long new groups wait for another new group to elect a leader before they join the plan
+ * without it, in ms. Joining together moves fewer slots.
+ */
 const joinWaitMs = 10_000;
 
 /** Delay before a failed action is retried, in ms. */
@@ -47,8 +50,8 @@ export class GroupReconciler {
   readonly #options: GroupReconcilerOptions;
   readonly #balancer: LeaderBalancer;
   /**
-   * For each action, the earliest time of its next attempt, in monotonic ms; infinite while it
-   * runs.
+   * For each action, the earliest time of its next attempt, in monotonic ms. Infinity while the
+   * action is running.
    */
   readonly #nextAttemptMs = new Map<string, number>();
   /** Consecutive failures of each action. A few are normal, for example during an election. */
@@ -90,7 +93,7 @@ export class GroupReconciler {
     }
   }
 
-  /** The leader of the first hosted group adds the groups that were never in a plan. */
+  /** Adds the groups that were never in a plan. Runs only on the first hosted group's leader. */
   #joinNewGroups(plan: ShardConfiguration): void {
     const { groups, clock } = this.#options;
     const [first] = groups;

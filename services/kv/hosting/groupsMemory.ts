@@ -19,7 +19,7 @@ export class GroupsMemory implements DataMemory {
   readonly #remoteFullServers: () => readonly ServerId[];
 
   /**
-   * All groups count the same bytes against the same limit. `remoteFullServers` returns the full
+   * All hosted groups share one byte count and one limit. `remoteFullServers` returns the full
    * servers of groups that other processes host.
    */
   constructor(
@@ -38,7 +38,7 @@ export class GroupsMemory implements DataMemory {
     return this.#groups[0]!.memory.maxBytes;
   }
 
-  /** A client may write to any group, so one full server anywhere is enough. */
+  /** Whether any server of any group is full. One is enough: a client may write to any group. */
   get isFull(): boolean {
     return this.#groups.some(({ memory }) => memory.isFull) || this.#remoteFullServers().length > 0;
   }
@@ -85,7 +85,7 @@ export class RemoteMemory {
     for (const cachedGroup of this.#fullByGroup.keys())
       if (!names.includes(cachedGroup)) this.#fullByGroup.delete(cachedGroup);
     for (const group of names) {
-      // No server has the empty id, so the query does not change any server's state.
+      // The query also reports on its sender. The empty id keeps it from affecting a real server.
       connectionTo(group).query(encodeFullServersQuery('', false), (outcome) => {
         // A group without a leader accepts no writes anyway.
         this.#fullByGroup.set(

@@ -32,7 +32,7 @@ interface LeaderBalancerOptions {
 const silenceMaxMs = 1_000;
 /** A follower that lags by this many entries would stall clients during a transfer. */
 const lagEntriesMax = 1_000;
-/** Delay after an election, in ms, so that followers that are down can be recognized. */
+/** How long to wait after an election, in ms, so that failed followers can be recognized. */
 const settleDelayMs = 1_500;
 
 export class LeaderBalancer {
@@ -55,7 +55,7 @@ export class LeaderBalancer {
     }
   }
 
-  /** Transfers one leadership if another server leads at least two groups fewer than this one. */
+  /** Transfers one leadership if this server leads at least two more groups than another does. */
   balance(): void {
     const { id, groups, clock } = this.#options;
     const ledGroups = groups.filter(({ isLeader }) => isLeader);
@@ -87,7 +87,10 @@ export class LeaderBalancer {
   }
 }
 
-/** The servers that are up and caught up in every led group of which they are voters. */
+/**
+ * The servers that are up and caught up in every group that this process leads and in which they
+ * are voters.
+ */
 function availableFollowers(ledGroups: readonly BalancedGroup[]): ReadonlySet<ServerId> {
   const [available, unavailable] = [new Set<ServerId>(), new Set<ServerId>()];
   for (const group of ledGroups) {

@@ -4,8 +4,8 @@ import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 
 /**
- * The store reports its errors as replies. `threw` therefore only comes from the router, for a
- * command that was not submitted, and becomes an error reply.
+ * Converts a response. The store reports its own errors as replies, so a `threw` response can only
+ * come from the router, for a command that was not submitted. It becomes an error reply.
  */
 export function toPortOutcome(response: ForwardAnswer): PortOutcome {
   switch (response.type) {

@@ -29,7 +29,10 @@ export interface ShardGroupReport {
   readonly slotsPlanned: number;
   readonly rangesPlanned: readonly Shards[];
   readonly keys: number | null;
-  /** Outgoing slots for each destination: the total, and how many are migrating `now`. */
+  /**
+   * For each destination group, the number of slots to be moved there (`slots`), and how many of
+   * them are migrating (`now`).
+   */
   readonly leaving: readonly {
     readonly to: string;
     readonly slots: number;

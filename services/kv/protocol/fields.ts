@@ -29,7 +29,8 @@ export function putVarint(target: Uint8Array, offset: number, value: number): nu
 }
 
 /**
- * Returns the end offset of the varint at `offset`, which exceeds the buffer if it is truncated.
+ * Returns the end offset of the varint at `offset`. If the varint is truncated, the result is past
+ * the end of the buffer.
  */
 export function varintEnd(bytes: Uint8Array, offset: number): number {
   let last = offset;

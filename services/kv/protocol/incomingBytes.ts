@@ -17,7 +17,7 @@ export class IncomingBytes {
   #ownsBuffer = false;
   /** An incomplete long message, including its part before `end`. */
   readonly #collected = new ByteAccumulator();
-  /** Bytes of that message beyond `end`. */
+  /** The number of collected bytes that lie beyond `end`. */
   #collectedBytes = 0;
 
   /** End offset of all received bytes, including the collected ones. */
@@ -27,8 +27,8 @@ export class IncomingBytes {
 
   /**
    * Adds a chunk, which the caller must not modify afterwards. Bytes before `keepFrom` may be
-   * discarded. Returns the amount by which offsets have shifted left. The caller needs all bytes up
-   * to `neededEnd`, so `end` may not advance until they have arrived.
+   * discarded. Returns the amount by which offsets have shifted left. `neededEnd` is the offset up
+   * to which the caller needs bytes; until they have all arrived, `end` might not advance.
    */
   push(chunk: Uint8Array, keepFrom: number, neededEnd = 0): number {
     if (this.receivedEnd + chunk.length < neededEnd) {

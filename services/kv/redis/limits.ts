@@ -18,11 +18,11 @@ export interface RedisLimits {
   readonly argumentsMax: number;
   /** Maximum length of an inline request or any other protocol line. Default 64 KiB. */
   readonly lineBytesMax: number;
-  /** Pending commands per connection at which its socket is paused. Default 1,024. */
+  /** A socket is paused when its connection has this many pending commands. Default 1,024. */
   readonly unansweredMax: number;
-  /** Bytes of pending commands and queued replies at which a socket is paused. Default 16 MiB. */
+  /** A socket is paused at this many bytes of pending commands and replies. Default 16 MiB. */
   readonly unansweredBytesMax: number;
-  /** Bytes in a socket's write buffer at which it is paused. Default 16 MiB. */
+  /** A socket is paused when its write buffer holds this many bytes. Default 16 MiB. */
   readonly unsentBytesMax: number;
 }
 

@@ -151,7 +151,7 @@ function createFrontEnd(
 /** Tracks a server's sockets, and batches their flushes. */
 class SocketSet {
   readonly clients = new Map<number, ClientState>();
-  /** Rejected sockets map to undefined. */
+  /** The connection of each open socket, or undefined if the socket was rejected. */
   readonly #connections = new Map<Socket, RedisConnection | undefined>();
   readonly #writer = new ReplyWriter();
   readonly #lingerMs: number;

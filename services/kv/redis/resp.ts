@@ -22,7 +22,7 @@ const lineFeed = 0x0a;
 const asciiZero = 0x30;
 const asciiNine = 0x39;
 const unknownLength = -1;
-/** Longer offset arrays are released instead of being reused for the next request. */
+/** Offset arrays longer than this are released instead of being reused for the next request. */
 const reusedOffsetsMax = 1024;
 
 export class RequestParser implements Request {

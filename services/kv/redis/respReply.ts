@@ -12,7 +12,7 @@ import { errorReply, type Reply, replyType } from '../protocol/reply.js';
 export type RespVersion = 2 | 3;
 
 const slabBytes = 64 * 1024;
-/** Longer bulk strings are not copied. */
+/** Bulk strings longer than this are passed on without a copy. */
 const zeroCopyBytesMin = 32 * 1024;
 /** Upper bound on the size of a type byte, a length and two line ends. */
 const framingBytes = 32;
@@ -175,7 +175,10 @@ export class ReplyWriter {
     this.#slab[this.#offset++] = lineFeed;
   }
 
-  /** Ensures space for `bytes` more bytes. Only the range not yet taken moves to a new slab. */
+  /**
+   * Ensures space for `bytes` more bytes. If a new slab is needed, only the bytes that have not
+   * been taken yet move to it.
+   */
   #reserve(bytes: number): void {
     if (this.#offset + bytes <= this.#slab.length) return;
     const written = this.#offset - this.#start;

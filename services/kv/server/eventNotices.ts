@@ -10,7 +10,7 @@ export const noticeIntervalMs = 10_000;
 /** Rate-limiting state of one kind of line. */
 interface RateLimitState {
   loggedMs: number;
-  /** Number of lines suppressed since then. */
+  /** Number of lines suppressed since `loggedMs`. */
   suppressedCount: number;
 }
 
@@ -19,7 +19,7 @@ export class EventNotices {
   readonly #monotonicMs: () => number;
   readonly #log: (line: string) => void;
   readonly #stateByKind = new Map<string, RateLimitState>();
-  /** The term of this server's undecided candidacy, if any. */
+  /** The term of the election in which this server is a candidate, until its result is known. */
   #candidateTerm: number | undefined;
 
   constructor(monotonicMs: () => number, log: (line: string) => void) {
@@ -33,7 +33,10 @@ export class EventNotices {
     if (line !== undefined) this.#logRateLimited(kindOf(event), line);
   }
 
-  /** An election is lost when another one starts or a leader becomes known. */
+  /**
+   * Tracks this server's candidacy. It is lost when another election starts or another leader
+   * becomes known.
+   */
   #trackElection(event: RaftEvent): void {
     if (event.type === 'electionWon') this.#candidateTerm = undefined;
     const isOver =
@@ -62,8 +65,8 @@ export class EventNotices {
 }
 
 /**
- * The rate-limiting key. Each disk condition and each membership has its own, so that a recovery or
- * a further change is never suppressed.
+ * Returns the key by which an event is rate-limited. Each disk condition and each membership has
+ * its own key, so that a recovery or a further change is never suppressed.
  */
 function kindOf(event: RaftEvent): string {
   if (event.type === 'membersChanged') return `members at ${event.status.membersIndex}`;

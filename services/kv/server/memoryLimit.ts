@@ -24,7 +24,7 @@ import { CommandReader, encodeCommand, reservedOpcodes } from '../store/kvComman
 const pollIntervalMs = 1_000;
 /** How long the leader remembers a report of being full, in ms. */
 const fullReportTtlMs = 5_000;
-/** Fraction of the limit that must be freed before being full is logged again. */
+/** A full server logs that it is full again only after it has freed this fraction of the limit. */
 const logHysteresis = 0.1;
 
 export interface MemoryLimitOptions {

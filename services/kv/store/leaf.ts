@@ -62,7 +62,9 @@ export class Leaf implements Expiring {
     return this.#log.heldBytes + this.#keys.heldBytes;
   }
 
-  /** Returns and resets the number of released bytes that a frozen leaf still retains. */
+  /**
+   * Returns and resets the count of bytes that this leaf has freed but a frozen leaf still holds.
+   */
   takeReleasedBytes(): number {
     return this.#log.takeReleasedBytes();
   }
@@ -127,8 +129,8 @@ export class Leaf implements Expiring {
   }
 
   /**
-   * Inserts records from index `from` on whose hashes are below `end`, as many as one bulk copy
-   * allows. Returns the index of the first record that was not inserted.
+   * Inserts as many records as one bulk copy allows, starting at index `from`. Only hashes below
+   * `end` qualify. Returns the index of the first record that was not inserted.
    */
   putRecords(records: MigratedRecords, from: number, end: number): number {
     const keys = this.#keys;
@@ -231,7 +233,10 @@ export class Leaf implements Expiring {
     return upper;
   }
 
-  /** Returns the first hash boundary from the middle on, else the last one before it, else 0. */
+  /**
+   * Returns the index at which to split: the first one from the middle on where the hash changes,
+   * or else the last such index before the middle. Returns 0 if all hashes are equal.
+   */
   #splitIndex(): number {
     const keys = this.#keys;
     const { size } = keys;

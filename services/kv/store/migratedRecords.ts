@@ -28,7 +28,7 @@ let scratchBuffer = new Uint8Array(0);
 /** Size of the scratch buffer. Larger chunks get a temporary buffer. */
 const scratchBytesMax = 1024 * 1024;
 
-/** Must be consumed immediately: the next instance may reuse its buffer. */
+/** The records of one chunk. Use them immediately: the next instance may reuse the buffer. */
 export class MigratedRecords {
   readonly version: number;
   /** Whether any record has an expiry. */
@@ -51,9 +51,9 @@ export class MigratedRecords {
   }
 
   /**
-   * Rewrites the record at `offset` of the chunk, and returns the offset of the next one. It copies
-   * within `#bytes`, which holds the chunk at `shift`, because `set` would need a new view per
-   * part.
+   * Rewrites the record at `offset` of the chunk, and returns the offset of the next one. `#bytes`
+   * holds a copy of the chunk at offset `shift`, so the record is copied within that one buffer.
+   * Copying from the chunk with `set` would need a new view for each part.
    */
   #rewriteRecord(
     chunk: Uint8Array,
@@ -95,8 +95,9 @@ export class MigratedRecords {
   }
 
   /**
-   * Returns the end of the run from `from` that can be copied in bulk. The run stops at a record
-   * that does not fit, is not in strictly ascending hash order, or may need out-of-line storage.
+   * Returns the end index of the records, starting at `from`, that can be copied in bulk. They end
+   * at a record that does not fit, is not in strictly ascending hash order, or may need out-of-line
+   * storage.
    */
   endOfRun(from: number, { end, keys, bytes }: LeafCapacity): number {
     const hashes = this.#hashes;

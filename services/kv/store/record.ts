@@ -3,7 +3,8 @@
  *
  * A record has the key as a field, the version and the expiry time (ms, 0 for none) as varints, and
  * the value as a field. The value is stored as the reply to GET, including the type byte. Long
- * values are stored out of line; in memory their field is empty, which a reply never is.
+ * values are stored out of line, in a buffer of their own. In memory, an empty value field marks
+ * them, since a reply is never empty.
  */
 
 import {
@@ -21,7 +22,7 @@ import { type Reply, replyType } from '../protocol/reply.js';
 /** Expiry time of a key that does not expire. */
 export const noExpiry = Number.POSITIVE_INFINITY;
 
-/** Values of at least this size get their own buffer, which is cheaper than moving them. */
+/** Values of at least this size get their own buffer, so that compaction need not copy them. */
 export const outOfLineBytesMin = 4 * 1024;
 
 /** A transient view of `bytes[start, end)`. It must not be retained. */
@@ -78,7 +79,7 @@ export class BorrowedValue implements Value {
 
   get reply(): Reply {
     if (!this.isOutOfLine) {
-      // Allocate the same length as before, because memory accounting has counted that length.
+      // Keep the buffer's length the same, because memory accounting has already counted it.
       const bytes = new Uint8Array(this.bytes.length);
       bytes[0] = replyType.bulk;
       bytes.set(this.bytes.subarray(this.start, this.end), 1);

@@ -26,8 +26,8 @@ import {
 } from './record.js';
 
 /**
- * Minimum spare capacity of a new buffer, which otherwise gets 50% extra. Leaves keep growing after
- * a split and should not be reallocated often.
+ * A new buffer gets 50% spare capacity, but at least this many bytes. Leaves keep growing after a
+ * split and should not be reallocated often.
  */
 const spareBytesMin = 512;
 
@@ -42,7 +42,7 @@ export class RecordLog {
   #outOfLineBytes = 0;
   /** Highest version of any record. */
   #versionMax = 0;
-  /** Whether a frozen leaf shares the buffer, and up to which version it shares the values. */
+  /** Whether a frozen leaf shares the buffer. It shares the values up to `#sharedVersion`. */
   #isShared = false;
   #sharedVersion = -1;
   #releasedBytes = 0;
@@ -62,7 +62,9 @@ export class RecordLog {
     return this.#bytes.length + this.#outOfLineBytes;
   }
 
-  /** Returns and resets the number of released bytes that a frozen leaf still retains. */
+  /**
+   * Returns and resets the count of bytes that this log has freed but a frozen leaf still holds.
+   */
   takeReleasedBytes(): number {
     const released = this.#releasedBytes;
     this.#releasedBytes = 0;
@@ -126,7 +128,7 @@ export class RecordLog {
   /** Returns a new log with only the records in `keys`, and updates their offsets. */
   extract(keys: LeafKeys): RecordLog {
     const extracted = this.#clone();
-    // Only the first extracted log counts the memory that this one releases.
+    // Hand this log's released bytes to the first extracted log, so that they are counted once.
     extracted.#isShared = this.#isShared;
     extracted.#releasedBytes = this.takeReleasedBytes();
     extracted.#sharedVersion = this.#sharedVersion;

@@ -6,7 +6,7 @@ import { WordTable } from './wordTable.js';
 const table = new WordTable();
 
 export const wordCount: MapReduceApp<number> = {
-  // Reads whole contents, because splitting and decoding lines is about 50 % slower.
+  // Takes the split as one string, because reading it line by line is about 50 % slower.
   map(_, contents, emit) {
     table.clear();
     table.addAll(contents);

@@ -59,14 +59,15 @@ export class WordTable {
     }
   }
 
-  /** Counts each run of letters and their marks. */
+  /** Counts the words of `text`. A word is a sequence of letters and their combining marks. */
   addAll(text: string): void {
     characterClasses ??= buildClassTable();
     let carriedBytes = 0;
     for (let offset = 0; offset < text.length; ) {
       if (this.#text.length < 2 * carriedBytes) this.#text = doubled(this.#text);
       const freeSpace = this.#text.subarray(carriedBytes);
-      // A surrogate cut off at the end needs three bytes, which do not fit, so it is not read yet.
+      // The slice may end in half a surrogate pair. That half would need three bytes, which do not
+      // fit, so `encodeInto` leaves it for the next round.
       const part = text.slice(offset, offset + freeSpace.length);
       const { read, written } = encoder.encodeInto(part, freeSpace);
       offset += read;

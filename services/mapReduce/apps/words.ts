@@ -23,7 +23,7 @@ export function splitRun(run: string): readonly string[] {
   return Array.from(segmenter.segment(composed), ({ segment }) => segment);
 }
 
-/** Yields each word of a text, with the offset of the run that contains it. */
+/** Yields each word of a text, with the offset of the run of letters that contains it. */
 export function* findWords(
   text: string,
 ): Generator<{ readonly word: string; readonly at: number }> {

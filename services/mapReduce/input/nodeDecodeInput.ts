@@ -42,7 +42,7 @@ async function* replaceCarriageReturns(input: Bytes): AsyncGenerator<Uint8Array>
   let isAfterCr = false;
   for await (const bytes of input) {
     if (bytes.length === 0) continue;
-    // Latin-1 keeps all bytes, also those of a character that continues in the next chunk.
+    // Latin-1 preserves every byte, even if a UTF-8 character continues in the next chunk.
     const text = Buffer.from(bytes).toString('latin1');
     const rest = isAfterCr && text.startsWith('\n') ? text.slice(1) : text;
     isAfterCr = text.endsWith('\r');
@@ -69,7 +69,10 @@ async function* transcode(
   yield decode();
 }
 
-/** Reads the input's head, and yields what `convert` makes of `all`, the whole input. */
+/**
+ * Reads the input's first bytes, and yields the output of `convert`. `convert` receives those bytes
+ * and `all`, the whole input including them.
+ */
 async function* withHead(
   input: Bytes,
   convert: (head: Buffer, all: Bytes) => Bytes,

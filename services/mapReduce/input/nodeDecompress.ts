@@ -1,10 +1,10 @@
 /**
  * Decompresses gzip and zstd, and fails unless the whole input was used.
  *
- * Node's decompressors can end early without an error. That of gzip stops at a null byte after a
- * member. That of zstd ignores trailing garbage, and on Node 22 also a truncation and all frames
- * after the first in a chunk. So this module checks that every chunk is consumed, and follows the
- * structure of zstd frames itself.
+ * Node's decompressors can end early without an error. The gzip decompressor stops at a null byte
+ * after a member. The zstd decompressor ignores trailing garbage; on Node 22 it also ignores
+ * truncation, and all frames after the first in a chunk. So this module checks that every chunk is
+ * consumed, and follows the structure of zstd frames itself.
  */
 import zlib from 'node:zlib';
 import { type Compression, zstdFrameType } from './nodeInputFormat.js';
@@ -41,7 +41,7 @@ function createZstd(name: string): zlib.Gunzip {
   throw new Error(`${name} is compressed, and Node ${process.version} cannot read zstd: ${remedy}`);
 }
 
-/** Writes the input to a decompressor. If that stops early, only null padding may remain. */
+/** Writes the input to a decompressor. If it stops early, the rest must be null padding. */
 async function feed(input: Bytes, stream: zlib.Gunzip): Promise<void> {
   let offset = 0;
   for await (const chunk of input) {
@@ -54,7 +54,10 @@ async function feed(input: Bytes, stream: zlib.Gunzip): Promise<void> {
   stream.end();
 }
 
-/** Resolves when the stream has processed the chunk or is closed. The reader gets its errors. */
+/**
+ * Resolves when the stream has processed the chunk or is closed. It never rejects: errors go to the
+ * code that reads the stream.
+ */
 function write(stream: zlib.Gunzip, chunk: Uint8Array): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {

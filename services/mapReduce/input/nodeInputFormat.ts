@@ -1,6 +1,6 @@
 /**
- * Detects the format of an input from its first bytes, the head. A format that cannot be read is
- * rejected by name, because much binary data would otherwise pass for text.
+ * Detects the format of an input from its first bytes, the head. An unsupported format is rejected
+ * with an error that names it, because much binary data would otherwise pass for text.
  */
 import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
@@ -64,7 +64,10 @@ const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy
 /** Hadoop's block codecs have no signature. They start with a big-endian length. */
 const hadoopBlockExtension = /\.(?:snappy|lz4|lzo_deflate)$/u;
 
-/** The length of the head, given its first {@link headBytes}. A long first line extends it. */
+/**
+ * Returns how many bytes the head should have, given the input's first {@link headBytes}. The head
+ * is longer if those contain no line end.
+ */
 export function headLength(first: Buffer): number {
   const start = first.subarray(0, headBytes);
   const isLongLine = start.length === headBytes && !start.includes('\n') && !start.includes('\r');
@@ -128,9 +131,9 @@ function utf32Encoding(head: Buffer): string | undefined {
 }
 
 /**
- * Detects UTF-16 without a byte-order mark. Read in the right byte order, either most characters
- * are from the alphabets below U+0900, or most line feed bytes are whole characters. Neither holds
- * for UTF-8 with a stray null byte, and runs of null bytes are not UTF-16.
+ * Detects UTF-16 without a byte-order mark. When UTF-16 is read in the right byte order, either
+ * most characters are from the alphabets below U+0900, or most 0x0A bytes belong to line feeds.
+ * Neither holds for UTF-8 with a stray null byte. Runs of null bytes do not count as UTF-16.
  */
 function utf16Encoding(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
   if (!head.includes(0)) return undefined;
@@ -151,7 +154,7 @@ function utf16Encoding(head: Buffer): 'utf-16le' | 'utf-16be' | undefined {
   return little >= big ? 'utf-16le' : 'utf-16be';
 }
 
-/** Whether more lines of UTF-8 text end with a lone CR, as on classic Mac OS, than with LF. */
+/** Whether UTF-8 text has more lone CR line ends (as on classic Mac OS) than LF line ends. */
 export function hasCrLineEnds(head: Buffer): boolean {
   if (!head.includes('\r')) return false;
   const text = head.toString('latin1');

@@ -16,7 +16,8 @@ export interface Assignment {
   /** The records that this attempt must skip, in no particular order. */
   readonly leftOut: readonly ByteRange[];
   /**
-   * An earlier attempt failed, so the worker should track its current record in case of a crash.
+   * Whether the worker should track its current record, so that a crash can be attributed to that
+   * record. Set after an earlier attempt has failed.
    */
   readonly isCareful: boolean;
 }

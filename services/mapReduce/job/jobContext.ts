@@ -7,7 +7,7 @@ export type JobStage = 'mapping' | 'reducing' | 'publishing';
 /** One execution of a task by one worker. */
 export interface Attempt {
   readonly task: number;
-  /** Unique and increasing within the job. The attempt's files are named after it. */
+  /** The attempt's id, unique and increasing within the job. Its files are named after it. */
   readonly token: number;
   readonly worker: string;
   /** The deadline, in log time (ms since 1970). */
@@ -47,7 +47,7 @@ export interface JobContext {
   readonly lastToken: number;
   /** The number of failed attempts for each task of the current stage. */
   readonly failures: { readonly [task: string]: number };
-  /** Records on which one attempt has failed. A second failure skips them. */
+  /** Input records on which one attempt has failed. A record is skipped after a second failure. */
   readonly suspects: readonly TaskRecord[];
   /** How often a task has been reassigned. */
   readonly reissues: number;

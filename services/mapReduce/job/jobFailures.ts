@@ -12,8 +12,8 @@ import { finishTask, skippedToken } from './jobTasks.js';
 /** The maximum number of skipped records and splits per job. One more fails the job. */
 export const skippedMax = 1_000;
 /**
- * The minimum attempt limit once a failing record is known. The first crash of a process does not
- * identify its record, and skipping takes two more failures.
+ * Once a failing record is known, a task gets at least this many attempts. The first crash of a
+ * process does not identify the record, and skipping it takes two more failures.
  */
 const attemptsForBadRecord = 3;
 /** Failure reasons come from user code, so they are truncated to this length. */
@@ -97,7 +97,7 @@ function countFailure(context: JobContext, task: number, failure: Failure): JobC
   const split = { ...splitOf(plan!, task), task, reason: failure.reason };
   // The skipped split subsumes its skipped records.
   const skipped = context.skipped.filter((skippedRecord) => skippedRecord.task !== task);
-  // No attempt has this token, so reduce tasks read nothing from this map task.
+  // Complete the task with a token that no attempt has, so reduce tasks read nothing from it.
   return skipRecord({ ...updated, ...finishTask(updated, task, skippedToken), skipped }, split);
 }
 

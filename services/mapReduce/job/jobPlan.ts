@@ -12,15 +12,18 @@ export interface InputFile {
   /** The file's path, if it differs from `name`. */
   readonly path?: string | undefined;
   /**
-   * Whole files that form one task: several small ones, or one that cannot be split. Each occupies
-   * its size, at least one byte, of this file's offset range.
+   * If set, this entry stands for whole files that form one task: several small ones, or one that
+   * cannot be split. In the entry's offsets, each file takes up its size, but at least one byte.
    */
   readonly parts?: readonly InputPart[] | undefined;
 }
 
 /** A file that is mapped without splitting. */
 export interface InputPart extends InputFile {
-  /** The file is compressed, not UTF-8 or has CR line ends, so it is read from the start. */
+  /**
+   * Whether the file must be decoded from its start: it is compressed, is not UTF-8, or has CR line
+   * ends.
+   */
   readonly isEncoded?: boolean | undefined;
 }
 
@@ -43,7 +46,10 @@ export interface JobPlan {
   readonly taskLimitMs: number;
   /** The job fails when one task has failed this many times. */
   readonly attemptsMax: number;
-  /** Whether to skip input on which the map function fails: the record, or else its whole split. */
+  /**
+   * Whether to skip input on which the map function fails: the failing record if it is known, or
+   * else the whole split.
+   */
   readonly isSkipping: boolean;
   /** The encoding of input without a byte-order mark. Default: UTF-8. */
   readonly encoding?: string | undefined;

@@ -18,7 +18,7 @@ export interface ExpiryRules {
 }
 
 const expiryMaxMs = Number.MAX_SAFE_INTEGER;
-/** Lower values overflow 64 bits when converted to ms. */
+/** The lowest expiry in seconds. Lower values overflow 64 bits when converted to ms. */
 const expiryMinSeconds = integerMin / 1000n;
 
 /** Returns the expiry in ms as decimal digits for a store command, or an error reply. */

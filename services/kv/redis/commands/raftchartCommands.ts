@@ -115,7 +115,7 @@ function toJson(value: object): string {
 }
 
 const adminFlags = 'admin noscript loading stale';
-/** Commands that reply asynchronously cannot be deferred to EXEC. */
+/** The flags of commands that reply asynchronously. They cannot be queued inside MULTI. */
 const asyncFlags = `${adminFlags} no_multi`;
 
 export const operatorCommands: readonly RedisCommand[] = [

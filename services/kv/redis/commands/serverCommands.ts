@@ -97,7 +97,8 @@ function serverLines(frontEnd: FrontEnd): readonly InfoLine[] {
 
 function memoryLines(frontEnd: FrontEnd): readonly InfoLine[] {
   const { usedBytes: processBytes, residentBytes } = frontEnd.memory();
-  // As in Redis, report the figure that counts against the limit. Without one, use the process's.
+  // As in Redis, report the memory that counts against the limit. If the port does not track it,
+  // report the memory of the whole process.
   const { usedBytes, maxBytes } = frontEnd.port.memory ?? { usedBytes: processBytes, maxBytes: 0 };
   return [
     ['used_memory', usedBytes],

@@ -11,7 +11,7 @@ export interface Decimal {
 }
 
 const decimalPattern = /^([+-]?)(\d*)\.?(\d*)(?:e([+-]?\d{1,5}))?$/iu;
-/** Redis also rejects longer numbers. */
+/** Maximum length of a number's text. Redis also rejects longer numbers. */
 const decimalLengthMax = 5 * 1024;
 /** The largest decimal exponent of a `long double`. */
 const exponentMax = 4932;
