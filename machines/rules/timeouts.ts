@@ -39,8 +39,8 @@ export function longestSilenceMs(context: ServerContext, nowMs: number): number 
 
 /**
  * Returns the election timer of a candidate or voter that awaits the election's result. The timeout
- * doubles with each failed election, at most four times, since the peers' disks may be slower than
- * this server's.
+ * doubles with each failed election, up to a factor of four, since the peers' disks may be slower
+ * than this server's.
  */
 export function electionResultTimer(context: ServerContext): SetTimer {
   const backoffFactor = 2 ** Math.min(2, Math.max(0, context.campaigns - 1));
