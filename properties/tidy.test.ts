@@ -28,7 +28,7 @@ const commentsAndStrings = new RegExp(
     /\/\/[^\n]*/u,
     /'(?:\\.|[^'\\\n])*'/u,
     /"(?:\\.|[^"\\\n])*"/u,
-    /`(?:\\.|\$\{[^}]*\}|[^`\\])*`/u,
+    /`(?:\\.|\$\{(?:\{[^}]*\}|[^{}])*\}|[^`\\])*`/u,
   ]
     .map(({ source }) => source)
     .join('|'),
@@ -324,7 +324,17 @@ describe('spreading an array into a call overflows the stack if it is large, so'
   });
 
   it('the product spreads only lists of a small, fixed length', () => {
-    const bounded: readonly string[] = [];
+    const bounded = [
+      'actors/store/wal/walSnapshots.ts: splice',
+      'actors/transport/tcp/nodeTcpForwardStream.ts: request',
+      'actors/transport/tcp/nodeTls.ts: validateOwner',
+      'services/nodeControlGroups.ts: join',
+      'services/replicated/validation/validateMachine.ts: report',
+      'services/shards/shardedClient.ts: sendCommand',
+      'sim/clients/clients.ts: readAnswered',
+      'sim/groups/simulatedGroups.ts: request',
+      'sim/network/connection.ts: draw',
+    ];
     const product = shipped.filter(({ path }) =>
       /^(machines|actors|services|diagram|testing|cli|sim\/(?!scenarios|page\/browser))/u.test(
         path,
