@@ -167,8 +167,16 @@ export type ServerEvent =
     }
   /** A received snapshot is complete and stored. */
   | { readonly type: 'snapshotStored'; readonly snapshot: Snapshot; readonly atMs: number }
-  /** Receiving a snapshot failed: the disk is full or the data is corrupt. */
-  | { readonly type: 'snapshotFailed'; readonly base: LogBase; readonly atMs: number }
+  /**
+   * Receiving a snapshot failed: the disk is full or the data is corrupt. With `to`: the snapshot
+   * being sent to that follower cannot be read, and a newer one exists.
+   */
+  | {
+      readonly type: 'snapshotFailed';
+      readonly base: LogBase;
+      readonly to?: ServerId;
+      readonly atMs: number;
+    }
   | { readonly type: 'diskChanged'; readonly disk: DiskCondition; readonly atMs: number }
   /** Another fragment of a large message from `from` has arrived. */
   | { readonly type: 'pieceArrived'; readonly from: ServerId; readonly atMs: number }

@@ -5,20 +5,40 @@ import type { ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 import type { InstallSnapshotRequest } from '../../machines/messages.js';
 import type { LogStore, SnapshotReader, SnapshotWriter } from '../store/logStore.js';
+import { turnLimits } from '../turnLimits.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
+
+/** Returns a decoder that verifies a snapshot, including that it ends at `expected`. */
+function createVerifier(expected: LogBase, onHead?: (snapshot: Snapshot) => void): SnapshotDecoder {
+  return new SnapshotDecoder({
+    head: ({ base, configuration }) => {
+      if (base.index !== expected.index || base.term !== expected.term) {
+        throw new SnapshotDamaged(0, `it covers entry ${base.index}, not ${expected.index}`);
+      }
+      onHead?.({ base, configuration });
+    },
+    state: () => {},
+  });
+}
 
 export interface SnapshotSenderOptions {
   readonly store: LogStore;
   /** Maximum size of a chunk. */
   readonly chunkBytesMax: number;
   readonly send: (to: ServerId, message: InstallSnapshotRequest) => void;
-  /** The snapshot could not be read. Nothing is sent; the statechart requests the chunk again. */
-  readonly failed: (error: Error) => void;
+  /**
+   * The snapshot is missing, unreadable or damaged. Nothing is sent; the statechart requests the
+   * chunk again.
+   */
+  readonly failed: (error: Error, to: ServerId, base: LogBase) => void;
 }
 
 interface OutgoingTransfer {
-  readonly baseIndex: number;
+  readonly base: LogBase;
   reader: SnapshotReader | undefined;
+  /** Has consumed the first `verifiedBytes` bytes of the snapshot. */
+  verifier: SnapshotDecoder;
+  verifiedBytes: number;
   /** The next chunk request to serve. A newer request replaces it. */
   message: InstallSnapshotRequest | undefined;
   isBusy: boolean;
@@ -26,8 +46,11 @@ interface OutgoingTransfer {
 }
 
 /**
- * Reads and sends each chunk that the statechart requests. The snapshot stays open during a
- * transfer, so a newer one can replace it in the store.
+ * Reads, verifies and sends each chunk that the statechart requests. The snapshot stays open during
+ * a transfer, so a newer one can replace it in the store.
+ *
+ * A follower cannot report damage: it only asks for offset 0 again. So the sender verifies the
+ * checksums itself, and starts over whenever the transfer does.
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
@@ -42,6 +65,11 @@ export class SnapshotSender {
     const transfer = this.#transferFor(to, message);
     transfer.message = message;
     this.#serveNextRequest(to, transfer);
+  }
+
+  /** Makes the next request for this follower open the snapshot again, unless I/O is pending. */
+  reopen(to: ServerId): void {
+    if (this.#transfers.get(to)?.isBusy === false) this.end(to);
   }
 
   /** Size in bytes of the snapshot being sent to `to`, once it is open. */
@@ -65,13 +93,15 @@ export class SnapshotSender {
 
   #transferFor(to: ServerId, { base }: InstallSnapshotRequest): OutgoingTransfer {
     const existing = this.#transfers.get(to);
-    if (existing?.baseIndex === base.index) return existing;
+    if (existing?.base.index === base.index) return existing;
     this.end(to);
     const reader = undefined;
     const message = undefined;
     const transfer: OutgoingTransfer = {
-      baseIndex: base.index,
+      base,
       reader,
+      verifier: createVerifier(base),
+      verifiedBytes: 0,
       message,
       isBusy: false,
       isEnded: false,
@@ -103,14 +133,21 @@ export class SnapshotSender {
     reader: SnapshotReader,
     message: InstallSnapshotRequest,
   ): void {
-    transfer.message = undefined;
-    const { offset } = message;
-    reader.read(offset, this.#options.chunkBytesMax, (error, bytes) => {
+    // A transfer that resumes in the middle first verifies the bytes before the requested chunk.
+    const gapBytes = Math.min(message.offset, reader.length) - transfer.verifiedBytes;
+    const hasGap = gapBytes > 0;
+    const offset = hasGap ? transfer.verifiedBytes : message.offset;
+    const length = hasGap
+      ? Math.min(gapBytes, turnLimits.restoredBytesPerTurnMax)
+      : this.#options.chunkBytesMax;
+    if (!hasGap) transfer.message = undefined;
+    reader.read(offset, length, (error, bytes) => {
       transfer.isBusy = false;
       if (transfer.isEnded) return reader.close();
-      if (error !== undefined) return this.#fail(to, transfer, error);
+      const failure = error ?? verifyChunk(transfer, reader, offset, bytes);
+      if (failure !== undefined) return this.#fail(to, transfer, failure);
       const isLast = offset + bytes.length >= reader.length;
-      // Skip this chunk if a newer request arrived during the read.
+      // Send nothing if the read filled a gap, or if a newer request arrived meanwhile.
       if (transfer.message === undefined) this.#options.send(to, { ...message, bytes, isLast });
       this.#serveNextRequest(to, transfer);
     });
@@ -119,7 +156,32 @@ export class SnapshotSender {
   #fail(to: ServerId, transfer: OutgoingTransfer, error: Error): void {
     if (transfer.isEnded) return;
     this.end(to);
-    this.#options.failed(error);
+    this.#options.failed(error, to, transfer.base);
+  }
+}
+
+/** Verifies the bytes read at `offset`, unless they are a resend. Returns the damage, if any. */
+function verifyChunk(
+  transfer: OutgoingTransfer,
+  { length }: SnapshotReader,
+  offset: number,
+  bytes: Uint8Array,
+): Error | undefined {
+  if (bytes.length === 0 && offset < length) {
+    return new SnapshotDamaged(offset, 'it was truncated while it was read');
+  }
+  if (offset === 0) {
+    transfer.verifier = createVerifier(transfer.base);
+    transfer.verifiedBytes = 0;
+  }
+  if (Math.min(offset, length) !== transfer.verifiedBytes) return undefined;
+  transfer.verifiedBytes += bytes.length;
+  try {
+    transfer.verifier.push(bytes);
+    if (transfer.verifiedBytes >= length) transfer.verifier.finish();
+    return undefined;
+  } catch (error) {
+    return error as Error;
   }
 }
 
@@ -138,18 +200,13 @@ class IncomingTransfer {
   writer: SnapshotWriter | undefined;
   isAbandoned = false;
   snapshot: Snapshot | undefined;
-  readonly decoder = new SnapshotDecoder({
-    head: ({ base, configuration }) => {
-      if (base.index !== this.base.index || base.term !== this.base.term) {
-        throw new SnapshotDamaged(0, `it covers entry ${base.index}, not ${this.base.index}`);
-      }
-      this.snapshot = { base, configuration };
-    },
-    state: () => {},
-  });
+  readonly decoder: SnapshotDecoder;
 
   constructor(base: LogBase) {
     this.base = base;
+    this.decoder = createVerifier(base, (snapshot) => {
+      this.snapshot = snapshot;
+    });
   }
 }
 

@@ -1,11 +1,13 @@
 /** Tests that the sender serves the latest chunk request and leaves no reader open. */
 import { describe, expect, it } from 'vitest';
+import { noConfiguration } from '../../machines/configuration.js';
 import type { ServerId } from '../../machines/entry.js';
 import type { LogBase } from '../../machines/log.js';
 import type { InstallSnapshotRequest } from '../../machines/messages.js';
 import { ManualClock } from '../../properties/support/manualClock.js';
 import { WatchedStore } from '../../properties/support/watchedStore.js';
 import { memoryStore } from '../store/memoryStore.js';
+import { encodeSnapshot } from './snapshotFormat.js';
 import { SnapshotSender } from './snapshotTransfer.js';
 
 const base7: LogBase = { index: 7, term: 2, stampMs: 3 };
@@ -18,19 +20,32 @@ function request(base: LogBase, offset: number): InstallSnapshotRequest {
   return { type, from: 'S1', atMs: 0, term: 4, base, offset, bytes, isLast: false, sentMs: 5 };
 }
 
-/** Stores snapshots at index 7 (bytes 0 to 9) and 9 (bytes 90 to 94); chunks are 4 bytes. */
-function startSending({ isSynchronous = false } = {}) {
+/** Returns a snapshot of exactly `length` bytes. */
+function snapshotOf(base: LogBase, length: number): number[] {
+  const encode = (stateBytes: number) => {
+    const state = [new Uint8Array(stateBytes).fill(base.index)];
+    const content = { base, configuration: noConfiguration, sessions: [], state };
+    return [...encodeSnapshot(content)].flatMap((frame) => [...frame]);
+  };
+  return encode(1 + length - encode(1).length);
+}
+
+const bytes7 = snapshotOf(base7, 1_000);
+const bytes9 = snapshotOf(base9, 500);
+
+/** Stores snapshots at index 7 and 9. Chunks are 400 bytes. */
+function startSending({ isSynchronous = false, stored7 = bytes7 } = {}) {
   const clock = new ManualClock();
   const defer = (run: () => void) => (isSynchronous ? run() : clock.defer(run));
   const store = new WatchedStore(memoryStore({ defer }));
   const settle = () => clock.settle();
-  store.putSnapshot(base7, [Uint8Array.from({ length: 10 }, (_, i) => i)], settle);
-  store.putSnapshot(base9, [Uint8Array.from({ length: 5 }, (_, i) => 90 + i)], settle);
+  store.putSnapshot(base7, [Uint8Array.from(stored7)], settle);
+  store.putSnapshot(base9, [Uint8Array.from(bytes9)], settle);
   const sent: [ServerId, number, number[], boolean][] = [];
   const failures: string[] = [];
   const sender = new SnapshotSender({
     store,
-    chunkBytesMax: 4,
+    chunkBytesMax: 400,
     send: (to, { offset, bytes, isLast }) => sent.push([to, offset, [...bytes], isLast]),
     failed: ({ message }) => failures.push(message),
   });
@@ -43,14 +58,14 @@ describe('sending a snapshot', () => {
   it('sends the bytes at the requested offset, and marks the last chunk', () => {
     for (const isSynchronous of [false, true]) {
       const { clock, store, sent, requestChunk } = startSending({ isSynchronous });
-      for (const offset of [0, 4, 8]) {
+      for (const offset of [0, 400, 800]) {
         requestChunk('S2', base7, offset);
         clock.settle();
       }
       expect(sent).toEqual([
-        ['S2', 0, [0, 1, 2, 3], false],
-        ['S2', 4, [4, 5, 6, 7], false],
-        ['S2', 8, [8, 9], true],
+        ['S2', 0, bytes7.slice(0, 400), false],
+        ['S2', 400, bytes7.slice(400, 800), false],
+        ['S2', 800, bytes7.slice(800), true],
       ]);
       expect(store.openSnapshots).toBe(1);
     }
@@ -58,33 +73,33 @@ describe('sending a snapshot', () => {
 
   it('marks a full chunk as the last if it ends the snapshot', () => {
     const { clock, sent, requestChunk } = startSending();
-    requestChunk('S2', base9, 1);
+    requestChunk('S2', base9, 100);
     clock.settle();
-    expect(sent).toEqual([['S2', 1, [91, 92, 93, 94], true]]);
+    expect(sent).toEqual([['S2', 100, bytes9.slice(100), true]]);
   });
 
   it('sends only the latest of several overlapping requests', () => {
     const { clock, sent, requestChunk } = startSending();
     requestChunk('S2', base7, 0);
-    requestChunk('S2', base7, 4);
+    requestChunk('S2', base7, 400);
     clock.settle();
-    expect(sent).toEqual([['S2', 4, [4, 5, 6, 7], false]]);
-    requestChunk('S2', base7, 8);
-    requestChunk('S2', base7, 4); // the follower asked for an earlier offset
+    expect(sent).toEqual([['S2', 400, bytes7.slice(400, 800), false]]);
+    requestChunk('S2', base7, 800);
+    requestChunk('S2', base7, 400); // the follower asked for an earlier offset
     clock.settle();
-    expect(sent.slice(1)).toEqual([['S2', 4, [4, 5, 6, 7], false]]);
+    expect(sent.slice(1)).toEqual([['S2', 400, bytes7.slice(400, 800), false]]);
   });
 
   it('serves each follower independently', () => {
     const { clock, store, sent, requestChunk, sender } = startSending();
     requestChunk('S2', base7, 0);
-    requestChunk('S3', base9, 4);
+    requestChunk('S3', base9, 400);
     clock.settle();
     expect(sent).toEqual([
-      ['S2', 0, [0, 1, 2, 3], false],
-      ['S3', 4, [94], true],
+      ['S2', 0, bytes7.slice(0, 400), false],
+      ['S3', 400, bytes9.slice(400), true],
     ]);
-    expect([sender.lengthFor('S2'), sender.lengthFor('S3')]).toEqual([10, 5]);
+    expect([sender.lengthFor('S2'), sender.lengthFor('S3')]).toEqual([1_000, 500]);
     expect(store.openSnapshots).toBe(2);
     sender.end('S2');
     expect([sender.lengthFor('S2'), store.openSnapshots]).toEqual([undefined, 1]);
@@ -95,7 +110,7 @@ describe('sending a snapshot', () => {
     requestChunk('S2', base7, 0);
     clock.settle();
     store.compact(9);
-    requestChunk('S2', base7, 4);
+    requestChunk('S2', base7, 400);
     clock.settle();
     expect(sent).toHaveLength(2);
   });
@@ -106,7 +121,7 @@ describe('sending a snapshot', () => {
     clock.settle();
     requestChunk('S2', base9, 0);
     clock.settle();
-    expect(sent.at(-1)).toEqual(['S2', 0, [90, 91, 92, 93], false]);
+    expect(sent.at(-1)).toEqual(['S2', 0, bytes9.slice(0, 400), false]);
     expect(store.openSnapshots).toBe(1);
   });
 
@@ -136,6 +151,26 @@ describe('sending a snapshot', () => {
       requestChunk('S2', base7, 0);
       clock.settle();
       expect(sent).toHaveLength(1);
+    }
+  });
+
+  it('reports damage anywhere instead of sending the last chunk, wherever it resumes', () => {
+    const damaged = [
+      ...bytes7.map((byte, offset) => bytes7.with(offset, byte ^ 1)),
+      ...bytes7.map((_, length) => bytes7.slice(0, length)),
+      [...bytes7, 0],
+      bytes9,
+    ];
+    for (const stored7 of damaged) {
+      for (const offsets of [[0, 400, 800], [800]]) {
+        const { clock, store, sent, failures, requestChunk } = startSending({ stored7 });
+        for (const offset of offsets) {
+          requestChunk('S2', base7, offset);
+          clock.settle();
+        }
+        expect(failures[0]).toContain('the snapshot is damaged');
+        expect([sent.some(([, , , isLast]) => isLast), store.openSnapshots]).toEqual([false, 0]);
+      }
     }
   });
 

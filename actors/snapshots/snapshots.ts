@@ -10,12 +10,16 @@
  * - `snapshotFormat.ts`, `snapshotDecoder.ts`: the checksummed stream of base, configuration,
  *   client sessions and state. The same bytes are stored on disk and sent over the wire.
  * - `snapshotTaker.ts`: writes a frozen view of the state while entries continue to be applied.
- * - `snapshotTransfer.ts`: reads chunks on the leader; verifies and writes them on the follower.
+ * - `snapshotTransfer.ts`: reads chunks on the leader, writes them on the follower; both verify.
  * - `restoreSnapshot.ts`: loads a stored snapshot into the state machine.
  *
  * A snapshot is due after `snapshotAfterEntries` applied entries, or after `snapshotAfterBytes` of
  * entries but no fewer bytes than the previous snapshot has, which bounds write amplification.
  * After a failure, the next automatic attempt waits for one second.
+ *
+ * A leader that cannot read its newest snapshot replaces it with one of the state in memory. If no
+ * entry was applied since, the replacement has the same base and the transfer resumes. Otherwise
+ * the statechart restarts the transfer with the replacement.
  *
  * Invariants:
  * - The statechart learns of a snapshot only once the snapshot is durable.
@@ -40,7 +44,7 @@ import type { Settings } from '../../machines/settings.js';
 import type { AppliedSize, Applier } from '../applying/applier.js';
 import type { BytesStateMachine } from '../applying/bytesStateMachine.js';
 import type { RaftEvent } from '../observing/raftEvents.js';
-import { RaftError } from '../raftError.js';
+import { asError, RaftError } from '../raftError.js';
 import type { LogStore } from '../store/logStore.js';
 import { folderRemedy } from '../store/remedy.js';
 import type { Clock } from '../time/clock.js';
@@ -64,7 +68,7 @@ export interface SnapshotsOptions {
   readonly covered: (index: number) => void;
   /** Called when a restore has finished, so that entries can be applied again. */
   readonly restored: () => void;
-  /** Called when a stored snapshot cannot be restored. The server must stop. */
+  /** Called when the state cannot be restored or frozen. The server must stop. */
   readonly failed: (error: Error) => void;
 }
 
@@ -78,6 +82,12 @@ export class Snapshots {
   readonly #receiver: SnapshotReceiver;
   /** Size of the newest snapshot. */
   #snapshotBytes = 0;
+  /** Base index of the newest snapshot. */
+  #snapshotIndex = 0;
+  /** Whether the newest snapshot could not be read, and must be replaced. */
+  #isDamaged = false;
+  /** Cancels the timer for the next attempt to replace it; undefined if none is set. */
+  #cancelReplacement: (() => void) | undefined;
   /** The applier's counters at the start of the snapshot in progress. */
   #appliedAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
@@ -89,15 +99,13 @@ export class Snapshots {
   constructor(options: SnapshotsOptions) {
     const { store, clock, settings, send, emit } = options;
     this.#options = options;
-    const reportFailure = (during: 'taking' | 'sending') => (error: Error) =>
-      emit({ type: 'snapshotFailed', during, error });
     this.#taker = new SnapshotTaker({
       store,
       clock,
       taken: (snapshot, bytes) => this.#onTaken(snapshot, bytes),
       failed: (error) => {
         this.#retryAtMs = clock.monotonicMs() + retryMs;
-        reportFailure('taking')(error);
+        emit({ type: 'snapshotFailed', during: 'taking', error });
       },
     });
     const { chunkBytesMax } = settings;
@@ -105,7 +113,7 @@ export class Snapshots {
       store,
       chunkBytesMax,
       send,
-      failed: reportFailure('sending'),
+      failed: (error, to, base) => this.#onUnreadable(error, to, base),
     });
     this.#receiver = this.#createReceiver(options);
   }
@@ -141,15 +149,59 @@ export class Snapshots {
   #onTaken(snapshot: Snapshot, bytes: number): void {
     const { clock, post, emit, applier } = this.#options;
     this.#snapshotBytes = bytes;
+    this.#onNewSnapshot(snapshot.base);
     applier.onSnapshotStored(this.#appliedAtStart);
     post({ type: 'snapshotTaken', snapshot, atMs: clock.monotonicMs() });
     emit({ type: 'snapshotTaken', index: snapshot.base.index, bytes });
+  }
+
+  #onNewSnapshot({ index }: LogBase): void {
+    this.#snapshotIndex = Math.max(this.#snapshotIndex, index);
+    // Other transfers may still have the damaged file open.
+    if (this.#isDamaged) this.#sender.stop();
+    this.#isDamaged = false;
+  }
+
+  // ---- replacing a damaged snapshot
+
+  #onUnreadable(cause: Error, to: ServerId, base: LogBase): void {
+    const { clock, post, emit } = this.#options;
+    // An older snapshot needs no replacement, and the store has usually deleted it on purpose.
+    if (base.index < this.#snapshotIndex) {
+      return post({ type: 'snapshotFailed', base, to, atMs: clock.monotonicMs() });
+    }
+    if (this.#isDamaged) return;
+    this.#isDamaged = true;
+    if (this.#cancelReplacement === undefined) this.#replaceAfter(0);
+    const text = `${unreadableText(base, cause)}. A new snapshot will replace it`;
+    const error = new RaftError('RAFT_STORE_DAMAGED', 'notDone', text, { cause });
+    emit({ type: 'snapshotFailed', during: 'sending', error });
+  }
+
+  /**
+   * Takes snapshots, at most one every `retryMs`, until one is stored. Needs a timer, because the
+   * cluster may be unable to commit anything until the follower has the snapshot.
+   */
+  #replaceAfter(delayMs: number): void {
+    this.#cancelReplacement = this.#options.clock.schedule(delayMs, () => {
+      this.#cancelReplacement = undefined;
+      if (!this.#isDamaged) return;
+      this.#replaceAfter(retryMs);
+      try {
+        if (!this.isBusy) this.take();
+      } catch (error) {
+        this.#options.failed(asError(error));
+      }
+    });
   }
 
   // ---- sending
 
   /** Sends a snapshot chunk to a follower. */
   send(effect: SendChunk): void {
+    const { base, offset } = effect.message;
+    // A transfer can wait long for a follower that is down, and an open file hides its deletion.
+    if (offset === 0 && base.index === this.#snapshotIndex) this.#sender.reopen(effect.to);
     this.#sender.send(effect);
   }
 
@@ -204,6 +256,7 @@ export class Snapshots {
       if (error !== undefined) return done(error);
       const { head, bytes } = restored!;
       this.#snapshotBytes = bytes;
+      this.#onNewSnapshot(base);
       this.#options.applier.adoptSnapshot(head);
       done(undefined, { base: head.base, configuration: head.configuration });
     });
@@ -212,6 +265,7 @@ export class Snapshots {
   /** Restores a received snapshot. If a restore is in progress, this one follows it. */
   restore(base: LogBase): void {
     this.#options.covered(base.index);
+    this.#onNewSnapshot(base);
     const wasRestoring = this.isRestoring;
     this.#restoreTarget = base;
     if (!wasRestoring) this.#restoreNewest(base);
@@ -256,14 +310,18 @@ export class Snapshots {
   /** Stops permanently, and abandons all work in progress. */
   stop(): void {
     this.#isStopped = true;
+    this.#cancelReplacement?.();
     this.#taker.stop();
     this.#sender.stop();
     this.#receiver.stop();
   }
 }
 
-function storedSnapshotError(base: LogBase, { message }: SnapshotDamaged): RaftError {
-  const problem = `the snapshot of entry ${base.index} in the store cannot be read: ${message}`;
-  const text = `${problem}. ${folderRemedy}`;
+function unreadableText(base: LogBase, { message }: Error): string {
+  return `the snapshot of entry ${base.index} in the store cannot be read: ${message}`;
+}
+
+function storedSnapshotError(base: LogBase, damage: SnapshotDamaged): RaftError {
+  const text = `${unreadableText(base, damage)}. ${folderRemedy}`;
   return new RaftError('RAFT_STORE_DAMAGED', 'notDone', text);
 }

@@ -10,7 +10,7 @@ import type { ServerId } from '../entry.js';
 import * as installation from '../installation.js';
 import type { Leadership } from '../leadership.js';
 import { Log, type LogBase } from '../log.js';
-import { accepted, chunkSent } from '../progress.js';
+import { accepted, chunkSent, compacted } from '../progress.js';
 import { recordLeaderContact } from './following.js';
 import { handleResponse, withoutSendTime } from './leading.js';
 import { assertOneLeader } from './lostState.js';
@@ -106,6 +106,22 @@ export function sendNextChunk(context: ServerContext, event: Response): RuleResu
   return handleResponse(context, timing, progress.round, next, effects);
 }
 
+/** Replaces the transfer of an unreadable snapshot with a transfer of the newest one. */
+function restartTransfer(
+  context: ServerContext,
+  to: ServerId,
+  { base: unreadable, atMs }: EventOf<'snapshotFailed'>,
+): RuleResult {
+  const { leadership } = context;
+  const { base } = context.snapshot;
+  const follower = leadership?.progress[to];
+  if (follower?.installing?.base.index !== unreadable.index) return noChange;
+  if (base.index <= unreadable.index) return noChange;
+  const progress = { ...leadership!.progress, [to]: compacted(follower, base, atMs) };
+  const effects = [sendChunkEffect(context, to, base, 0, atMs)];
+  return { patch: { leadership: { ...leadership!, progress } }, effects };
+}
+
 // ---- follower side
 
 /** Figure 13, step 1: rejects a stale leader's request and reports the current term. */
@@ -199,11 +215,12 @@ export function installSnapshot(
   return { patch: { ...patch, writeNumber: number, savedIndex: 0, savedSince: number }, effects };
 }
 
-/** Abandons a failed installation. The leader then restarts from the first chunk. */
+/** Abandons a failed installation, on either side. The leader restarts from the first chunk. */
 export function abandonInstallation(
   context: ServerContext,
   event: EventOf<'snapshotFailed'>,
 ): RuleResult {
+  if (event.to !== undefined) return restartTransfer(context, event.to, event);
   const isCurrentSnapshot = installation.isWritingSnapshot(context.installation, event.base);
   return isCurrentSnapshot ? { patch: { installation: undefined }, effects: [] } : noChange;
 }
