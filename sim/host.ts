@@ -6,6 +6,7 @@
 
 import type { AppliedEntry } from '../actors/applying/stateMachine.js';
 import { bootstrapStore, randomStoreId } from '../actors/bootstrap.js';
+import type { RaftEvent } from '../actors/observing/raftEvents.js';
 import type { RaftErrorCode } from '../actors/raftError.js';
 import { Router } from '../actors/routing/router.js';
 import { ServerActor, type ServerStep } from '../actors/serverActor.js';
@@ -221,10 +222,11 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     });
   }
 
-  /** Whether the server is running, its disk works, and its durable state is intact. */
+  /** Whether the server is running, its disk works, and its state is intact or repairable. */
   get isHealthy(): boolean {
     const isRunning = this.actor?.isStopped === false && !this.isPaused;
-    return isRunning && this.diskFaults.isHealthy && !this.folder.hasLostState;
+    const hasState = !this.folder.hasLostState || this.folder.hasOnlySnapshotDamage;
+    return isRunning && this.diskFaults.isHealthy && hasState;
   }
 
   #syncMs(sync: number): number {
@@ -247,6 +249,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   }
 
   #start(): void {
+    // Without its snapshot file, the server may start from an older one.
+    if (this.folder.hasOnlySnapshotDamage) this.#environment.observer.folderReplaced(this, false);
     const number = ++this.#incarnation;
     const isAlive = () => this.#incarnation === number;
     const transport = pausableTransport(
@@ -308,12 +312,20 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     });
     actor.applied$.subscribe((applied) => isAlive() && observer.applied(this, applied));
     actor.events$.subscribe((event) => {
+      if (isAlive()) this.#trackSnapshotDamage(event);
       const isRemoved = event.type === 'removed';
       if ((event.type !== 'failed' && !isRemoved) || !isAlive()) return;
       router.stop();
       if (isRemoved) this.#endProcess();
       else this.#handleFailure(event.error);
     });
+  }
+
+  #trackSnapshotDamage(event: RaftEvent): void {
+    if (event.type === 'snapshotFailed' && event.during === 'sending') this.folder.markDetected();
+    if (event.type === 'snapshotTaken' || event.type === 'snapshotInstalled') {
+      this.folder.markSnapshotStored(event.index);
+    }
   }
 
   #trackDurableIndex({ event, after }: ServerStep): void {

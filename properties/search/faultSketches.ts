@@ -27,8 +27,13 @@ export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
   );
 }
 
-/** All fault kinds except the membership faults, which `memberChanges.ts` generates. */
-export type SketchedKind = Exclude<FaultKind, 'change' | 'rejoin'>;
+/** All fault kinds except those that `memberChanges.ts` and `snapshotDamage.ts` generate. */
+export type SketchedKind = Exclude<FaultKind, 'change' | 'rejoin' | 'damageSnapshot'>;
+
+/** Whether this file generates this kind of fault. */
+export function isSketched(kind: FaultKind): kind is SketchedKind {
+  return kind !== 'change' && kind !== 'rejoin' && kind !== 'damageSnapshot';
+}
 
 /** Random parameters for a fault whose kind is not yet known. `kind` indexes the run's kinds. */
 export interface FaultSketch {

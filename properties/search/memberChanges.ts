@@ -5,12 +5,7 @@
 import * as fc from 'fast-check';
 import type { FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { arbitraryTarget, arbitraryTime, type SketchedKind } from './faultSketches.js';
-
-/** Whether `faultSketches.ts` generates this kind of fault. */
-export function isSketched(kind: FaultKind): kind is SketchedKind {
-  return kind !== 'change' && kind !== 'rejoin';
-}
+import { arbitraryTarget, arbitraryTime } from './faultSketches.js';
 
 /** Cluster sizes, including spare servers. Most allow several changes. */
 const sizes = [7, 7, 7, 6, 5, 5, 4, 3, 2, 1] as const;
@@ -40,7 +35,7 @@ export function withMemberChanges<C>(
   baseSchedules: fc.Arbitrary<Schedule<C>>,
   { faults, hasFixedSize, forMs }: MemberChangesOptions,
 ): fc.Arbitrary<Schedule<C>> {
-  const kinds = faults.filter((kind) => !isSketched(kind));
+  const kinds = faults.filter((kind) => kind === 'change' || kind === 'rejoin');
   if (kinds.length === 0) return baseSchedules;
   const isOnlyKind = kinds.length === faults.length;
   const choices = fc.record({

@@ -18,11 +18,13 @@ import {
   type FaultSketch,
   faultOf,
   faultWindow,
+  isSketched,
   type SketchedKind,
 } from './faultSketches.js';
 import { arbitraryTemplate, forMsDefault, scheduleFromTemplate } from './faultTemplates.js';
-import { isSketched, withMemberChanges } from './memberChanges.js';
+import { withMemberChanges } from './memberChanges.js';
 import { fastTimeouts } from './scheduleBuilders.js';
+import { withSnapshotDamage } from './snapshotDamage.js';
 
 export interface ScheduleOptions<C = number> {
   /**
@@ -133,11 +135,9 @@ export function schedules<C = number>(options: ScheduleOptions<C> = {}): Schedul
     .map(([base, template]) =>
       template === undefined ? base : scheduleFromTemplate(template, base, options),
     );
-  return withMemberChanges(baseSchedules, {
-    faults,
-    hasFixedSize: requestedServers !== undefined,
-    forMs,
-  });
+  const hasFixedSize = requestedServers !== undefined;
+  const withChanges = withMemberChanges(baseSchedules, { faults, hasFixedSize, forMs });
+  return withSnapshotDamage(withChanges, faults);
 }
 
 /** Generates a schedule of random faults, without a template. */

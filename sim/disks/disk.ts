@@ -208,6 +208,17 @@ export class SectorDisk implements Disk {
     this.#files.get(name)?.put(offset, bytes);
   }
 
+  /** Truncates a fully synced file in place, which also affects its open readers. */
+  truncate(name: string, size: number): void {
+    const file = this.#files.get(name);
+    if (file !== undefined) file.size = size;
+  }
+
+  /** Deletes a file as another process would. Its open readers are unaffected. */
+  unlink(name: string): void {
+    this.#files.delete(name);
+  }
+
   prepare(done: Done<Release>): void {
     this.#run('read', '', () => {
       if (this.#lockToken !== undefined) return done(new StoreLocked(this.place), noRelease);

@@ -9,6 +9,8 @@ import type { DiskImage } from './diskRules.js';
 export interface FolderDamage {
   /** True if the folder is corrupt; false if it is readable but stale. */
   readonly isCorrupt: boolean;
+  /** If only a snapshot is damaged: its base index. A new snapshot repairs the folder. */
+  readonly snapshotIndex?: number;
   /** Called when the server detects the damage. */
   readonly mattered: () => void;
 }
@@ -65,6 +67,22 @@ export class DataFolder {
   overwrite({ file, offset, bytes }: Overwrite, damage: FolderDamage): void {
     this.#disk.overwrite(file, offset, bytes);
     this.#damage = damage;
+  }
+
+  /** Records damage that a fault has done directly on the disk. */
+  markDamaged(damage: FolderDamage): void {
+    this.#damage = damage;
+  }
+
+  /** Records that a snapshot up to `index` is durable, which supersedes a damaged one. */
+  markSnapshotStored(index: number): void {
+    const damagedIndex = this.#damage?.snapshotIndex;
+    if (damagedIndex !== undefined && index >= damagedIndex) this.#damage = undefined;
+  }
+
+  /** Whether the only damage is to a snapshot, which a running server can replace. */
+  get hasOnlySnapshotDamage(): boolean {
+    return this.#damage?.snapshotIndex !== undefined && this.#bootstrappedFor === this.#owner;
   }
 
   /** Whether the state that the owner persisted is lost, stale or corrupt. */

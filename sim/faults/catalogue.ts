@@ -93,9 +93,12 @@ export const catalogue: Readonly<Record<string, CatalogueRow>> = {
   D4: { description: 'a sync that fails', kinds: ['failSync'] },
   D5: { description: 'reads and writes that fail', kinds: ['failRead', 'failWrite'] },
   D6: { description: 'a full disk', kinds: ['fullDisk'] },
-  D7: { description: 'rot', kinds: ['bitRot'] },
+  D7: { description: 'rot', kinds: ['bitRot', 'damageSnapshot'] },
   D8: { description: 'misdirected writes', kinds: ['misdirected'] },
-  D9: { description: 'a truncated or missing file', kinds: ['loseFile', 'truncateFile'] },
+  D9: {
+    description: 'a truncated or missing file',
+    kinds: ['loseFile', 'truncateFile', 'damageSnapshot'],
+  },
   D10: { description: 'slow and stalled syncs', kinds: ['slowDisk', 'stallDisk'] },
   D11: {
     description: 'short reads and writes',

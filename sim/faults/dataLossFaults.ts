@@ -1,5 +1,6 @@
 /** Faults that destroy stored data: wiped, swapped or restored folders, and corrupt files. */
 
+import { snapshotFileName } from '../../actors/store/wal/walSnapshotName.js';
 import {
   flipBit,
   misdirectSector,
@@ -12,6 +13,7 @@ import { emptyFolder } from '../disks/folder.js';
 import { draw, purposes } from '../random.js';
 import type { Fault } from './fault.js';
 import type { FaultContext, FaultOf, FaultRules } from './faultContext.js';
+import { nothingToHeal } from './heal.js';
 
 export const wipe: FaultRules<FaultOf<'wipe'>> = {
   ids: ['P10', 'D13'],
@@ -126,3 +128,26 @@ export const bitRot = overwriteRules<FaultOf<'bitRot'>>('D7', flipBit);
 export const misdirected = overwriteRules<FaultOf<'misdirected'>>('D8', misdirectSector);
 export const loseFile = alterFilesRules<FaultOf<'loseFile'>>('D9', withoutFile);
 export const truncateFile = alterFilesRules<FaultOf<'truncateFile'>>('D9', withTruncatedFile);
+
+export const damageSnapshot: FaultRules<FaultOf<'damageSnapshot'>> = {
+  ids: ['D7', 'D9'],
+  expected: 'masked',
+  mattersWhen: 'the server detected it',
+  destroysStateOf: ({ host }) => [host!],
+  begin: ({ host, seed, number, mattered }) => {
+    const { actor, disk, folder } = host!;
+    const base = actor?.snapshot?.context.snapshot.base;
+    // A server that is still restoring the snapshot has no intact copy in memory.
+    if (base === undefined || actor!.lastApplied < base.index) return nothingToHeal;
+    const file = snapshotFileName(base);
+    const bytes = disk.image().get(file);
+    if (bytes === undefined || folder.hasLostState) return nothingToHeal;
+    const drawn = draw(seed, purposes.harm, host!.number, number);
+    const overwrite = flipBit(new Map([[file, bytes]]), drawn)!;
+    if (drawn % 3 === 0) disk.overwrite(file, overwrite.offset, overwrite.bytes);
+    else if (drawn % 3 === 1) disk.truncate(file, overwrite.offset);
+    else disk.unlink(file);
+    folder.markDamaged({ isCorrupt: true, snapshotIndex: base.index, mattered });
+    return nothingToHeal;
+  },
+};

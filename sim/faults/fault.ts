@@ -152,6 +152,11 @@ export type Fault =
   /** Kills the process and truncates one of its files; otherwise like `bitRot`. */
   | { readonly kind: 'truncateFile'; readonly server: Target }
   /**
+   * Flips a bit in, truncates or deletes the snapshot file of a server that keeps running. The
+   * server replaces the file when a follower needs it. A restart before that is like `bitRot`.
+   */
+  | { readonly kind: 'damageSnapshot'; readonly server: Target }
+  /**
    * Starts a second process on the folder of a running server. It is refused (`RAFT_STORE_LOCKED`),
    * and the first process is unaffected.
    */

@@ -4,6 +4,7 @@ import { type Halves, isQuorum } from '../../machines/quorum.js';
 import type { MembershipTracker } from '../membershipTracker.js';
 import {
   bitRot,
+  damageSnapshot,
   loseFile,
   misdirected,
   rejoin,
@@ -107,6 +108,7 @@ export const faultRules: {
   misdirected,
   loseFile,
   truncateFile,
+  damageSnapshot,
 };
 
 /** The fault kinds within Raft's fault model, under which all invariants must hold. */

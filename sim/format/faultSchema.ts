@@ -93,6 +93,7 @@ const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { k
   misdirected: { server: target },
   loseFile: { server: target },
   truncateFile: { server: target },
+  damageSnapshot: { server: target },
   secondProcess: { server: target },
 };
 

@@ -1,0 +1,71 @@
+/**
+ * Generates damage to snapshot files. The damage shows only if a follower needs the snapshot, so it
+ * comes with an outage of a follower, and with commands that compact the log meanwhile.
+ */
+import * as fc from 'fast-check';
+import type { FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
+import type { Schedule } from '../../sim/schedule.js';
+import { lastingMs } from '../laws/quietTime.js';
+import { faultFrom, isolated, snapshotsOnly } from './scheduleBuilders.js';
+
+interface DamageSketch {
+  /** The start of the outage, in percent of the run. */
+  readonly atPercent: number;
+  readonly outageMs: number;
+  readonly server: Target;
+  /** Whether leadership moves after the damage, possibly to the damaged server. */
+  readonly isTransferred: boolean;
+  /** Whether another follower crashes for good, so that the quorum may need the returning one. */
+  readonly isFollowerNeeded: boolean;
+}
+
+/** Adds snapshot damage to one schedule in 24, or to all if no other fault is allowed. */
+export function withSnapshotDamage<C>(
+  baseSchedules: fc.Arbitrary<Schedule<C>>,
+  faults: readonly FaultKind[],
+): fc.Arbitrary<Schedule<C>> {
+  if (!faults.includes('damageSnapshot')) return baseSchedules;
+  const sketch: fc.Arbitrary<DamageSketch> = fc.record({
+    atPercent: fc.integer({ min: 20, max: 70 }),
+    outageMs: fc.integer({ min: 100, max: 400 }),
+    server: fc.constantFrom<Target>('leader', 'leader', 'upToDate', 'snapshotter'),
+    isTransferred: fc.boolean(),
+    isFollowerNeeded: fc.boolean(),
+  });
+  // The base schedule is drawn first, so it does not depend on these draws.
+  return fc.tuple(baseSchedules, fc.nat(23), sketch).map(([schedule, roll, drawn]) => {
+    const isDamaged = roll === 11 || faults.length === 1;
+    return isDamaged ? addDamage(schedule, drawn, faults) : schedule;
+  });
+}
+
+function addDamage<C>(
+  schedule: Schedule<C>,
+  { atPercent, outageMs, server, isTransferred, isFollowerNeeded }: DamageSketch,
+  faults: readonly FaultKind[],
+): Schedule<C> {
+  const { forMs } = schedule;
+  const at = Math.floor((forMs * atPercent) / 100);
+  const returnMs = at + outageMs;
+  const damageMs = server === 'snapshotter' ? at : returnMs - 30;
+  const transfer = faultFrom(returnMs - 20, { kind: 'transfer', server: 'leader' }, 1);
+  const crash = faultFrom(forMs, { kind: 'crash', server: 'upToDate' }, lastingMs);
+  const added: FaultWindow[] = [
+    isolated(at, 'follower', outageMs),
+    faultFrom(damageMs, { kind: 'damageSnapshot', server }, 1),
+    ...(isTransferred ? [transfer] : []),
+    ...(isFollowerNeeded ? [crash] : []),
+  ];
+  const windows = [
+    ...schedule.windows,
+    ...added.filter(({ fault }) => faults.includes(fault.kind)),
+  ];
+  const moved = schedule.load.filter((item) => 'command' in item).slice(0, 3);
+  const load = schedule.load.map((item) => (moved.includes(item) ? { ...item, at: at + 5 } : item));
+  return {
+    ...schedule,
+    settings: { ...schedule.settings, ...snapshotsOnly },
+    windows: windows.sort((a, b) => a.at - b.at),
+    load: load.sort((a, b) => a.at - b.at),
+  };
+}
