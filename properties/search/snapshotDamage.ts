@@ -5,7 +5,7 @@
 import * as fc from 'fast-check';
 import type { FaultKind, FaultWindow, Target } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
-import { lastingMs } from '../laws/quietTime.js';
+import { lastingMs, quietMsOf } from '../laws/quietTime.js';
 import { faultFrom, isolated, snapshotsOnly } from './scheduleBuilders.js';
 
 interface DamageSketch {
@@ -47,12 +47,18 @@ function addDamage<C>(
   const { forMs } = schedule;
   const at = Math.floor((forMs * atPercent) / 100);
   const returnMs = at + outageMs;
-  const damageMs = server === 'snapshotter' ? at : returnMs - 30;
+  const fault = { kind: 'damageSnapshot', server } as const;
+  // Without an outage, only a slow follower needs a snapshot, so the damage waits for a transfer.
+  const hasOutage = faults.includes('isolate');
+  const damage: FaultWindow = hasOutage
+    ? faultFrom(server === 'snapshotter' ? at : returnMs - 30, fault, 1)
+    : { ...faultFrom(0, { ...fault, server: 'leader' }, 1), when: 'receiver' };
+  const slowTransfers = hasOutage ? {} : { messagesInFlightMax: 1, chunkBytesMax: 50 };
   const transfer = faultFrom(returnMs - 20, { kind: 'transfer', server: 'leader' }, 1);
   const crash = faultFrom(forMs, { kind: 'crash', server: 'upToDate' }, lastingMs);
   const added: FaultWindow[] = [
     isolated(at, 'follower', outageMs),
-    faultFrom(damageMs, { kind: 'damageSnapshot', server }, 1),
+    damage,
     ...(isTransferred ? [transfer] : []),
     ...(isFollowerNeeded ? [crash] : []),
   ];
@@ -62,9 +68,11 @@ function addDamage<C>(
   ];
   const moved = schedule.load.filter((item) => 'command' in item).slice(0, 3);
   const load = schedule.load.map((item) => (moved.includes(item) ? { ...item, at: at + 5 } : item));
+  const settings = { ...schedule.settings, ...snapshotsOnly, ...slowTransfers };
   return {
     ...schedule,
-    settings: { ...schedule.settings, ...snapshotsOnly },
+    settings,
+    quietMs: quietMsOf({ ...schedule, settings }),
     windows: windows.sort((a, b) => a.at - b.at),
     load: load.sort((a, b) => a.at - b.at),
   };
