@@ -46,7 +46,8 @@ async function takeSnapshot(
     if (report.snapshotError !== null) {
       throw new CliError(`${id} could not take a snapshot: ${report.snapshotError}`);
     }
-    return report.snapshotIndex >= lastApplied ? report : undefined;
+    const isDone = report.snapshotIndex >= lastApplied && report.isSnapshotPending !== true;
+    return isDone ? report : undefined;
   });
   if (finalReport !== undefined) return finalReport;
   const serverLabel = `${id} at ${addressText(address)}`;

@@ -59,7 +59,7 @@ export const snapshotMutants: readonly Mutant[] = [
       {
         file: 'actors/snapshots/snapshotTaker.ts',
         find: 'if (frame.done === true) {',
-        replace: 'if (frame.done === true) { taken({ base, configuration }, bytes);',
+        replace: 'if (frame.done === true) { taken({ base, configuration }, bytesWritten);',
       },
       {
         file: 'actors/store/wal/walCompaction.ts',

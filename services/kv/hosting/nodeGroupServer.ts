@@ -208,12 +208,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
   };
 
   report(): KvReport {
-    return kvReport(
-      this.status(),
-      this.adminCommands.snapshotError,
-      this.memory,
-      this.#store.counts(),
-    );
+    return kvReport(this.status(), this.adminCommands, this.memory, this.#store.counts());
   }
 
   #changeMembers: ServerAdmin['changeMembers'] = (change, done) => {

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { bootstrapStore } from '../../../actors/bootstrap.js';
+import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
+import { Subject } from '../../../actors/observing/subject.js';
 import type { Random } from '../../../actors/random.js';
 import { ServerActor } from '../../../actors/serverActor.js';
 import { memoryStore } from '../../../actors/store/memoryStore.js';
@@ -139,13 +141,15 @@ describe('a snapshot command', () => {
     expect(leader.actor.status().snapshotIndex).toBe(appliedIndex);
   });
 
-  it('does nothing if the latest snapshot is up to date', () => {
+  it('rewrites a snapshot that is up to date, once for overlapping commands', () => {
     const { leader, errorOf } = clusterOf('a');
     expect(errorOf((done) => leader.admin.snapshot(done))).toBeUndefined();
-    const events: unknown[] = [];
-    leader.actor.events$.subscribe((event) => events.push(event));
+    const events: string[] = [];
+    leader.actor.events$.subscribe(({ type }) => events.push(type));
+    expect(leader.admin.beginSnapshot()).toBeUndefined();
+    expect(leader.admin.isSnapshotPending).toBe(true);
     expect(errorOf((done) => leader.admin.snapshot(done))).toBeUndefined();
-    expect(events).toEqual([]);
+    expect([events, leader.admin.isSnapshotPending]).toEqual([['snapshotTaken'], false]);
   });
 
   it('takes a new snapshot after more entries were applied', () => {
@@ -166,6 +170,15 @@ describe('a snapshot command', () => {
     leader.store.failing.clear();
     expect(errorOf((done) => leader.admin.snapshot(done))).toBeUndefined();
     expect(leader.admin.snapshotError).toBeUndefined();
+  });
+
+  it('reports an unreadable snapshot until it is replaced', () => {
+    const events$ = new Subject<RaftEvent>();
+    const admin = new AdminCommands({ events$ } as never, new ManualClock(), electionTimeoutMaxMs);
+    events$.next({ type: 'snapshotFailed', during: 'sending', error: new Error('damaged') });
+    expect(admin.snapshotError).toBe('damaged');
+    events$.next({ type: 'snapshotTaken', index: 1, bytes: 1 });
+    expect(admin.snapshotError).toBeUndefined();
   });
 
   it('fails on a stopped server', () => {

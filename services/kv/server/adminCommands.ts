@@ -19,20 +19,33 @@ export class AdminCommands {
   /** Timeout for a leadership transfer, in ms. */
   readonly #transferTimeoutMs: number;
   #snapshotError: string | undefined;
+  #isSnapshotPending = false;
 
   constructor(actor: ServerActor, clock: Clock, electionTimeoutMaxMs: number) {
     this.#actor = actor;
     this.#clock = clock;
     this.#transferTimeoutMs = 2 * electionTimeoutMaxMs;
     actor.events$.subscribe((event) => {
-      if (isSnapshotFailure(event)) this.#snapshotError = event.error.message;
-      if (event.type === 'snapshotTaken') this.#snapshotError = undefined;
+      if (event.type === 'snapshotFailed' && event.during !== 'receiving') {
+        this.#snapshotError = event.error.message;
+      }
+      if (event.type === 'snapshotTaken' || event.type === 'snapshotInstalled') {
+        this.#snapshotError = undefined;
+      }
+      if (event.type === 'snapshotTaken' || isSnapshotFailure(event)) {
+        this.#isSnapshotPending = false;
+      }
     });
   }
 
-  /** Why the latest snapshot failed; undefined if it succeeded. */
+  /** Why the latest snapshot could not be written or read; undefined once a new one is stored. */
   get snapshotError(): string | undefined {
     return this.#snapshotError;
+  }
+
+  /** Whether a snapshot that a command started is still being written. */
+  get isSnapshotPending(): boolean {
+    return this.#isSnapshotPending;
   }
 
   /** Starts a leadership transfer. Returns an error message if it cannot start. */
@@ -73,15 +86,21 @@ export class AdminCommands {
     finish.failAfter(this.#transferTimeoutMs, 'no other server leads yet');
   }
 
-  /** Starts a snapshot. Returns an error message if it cannot start. */
+  /**
+   * Starts a snapshot, even if the latest one is up to date: its file may be damaged or gone.
+   * Returns an error message if it cannot start.
+   */
   beginSnapshot(): string | undefined {
     const { id, lastApplied, snapshotIndex, role } = this.#actor.status();
     if (role !== 'stopped' && lastApplied === 0) return `server ${id} has applied nothing yet`;
-    // The latest snapshot is up to date; a new one would be identical.
-    if (role !== 'stopped' && snapshotIndex >= lastApplied) return undefined;
+    const before = [this.#snapshotError, this.#isSnapshotPending] as const;
+    // Set first, because a store may fail synchronously.
+    [this.#snapshotError, this.#isSnapshotPending] = [undefined, true];
     const startError = this.#actor.takeSnapshot();
-    if (startError === undefined) this.#snapshotError = undefined;
-    return startError;
+    if (startError === undefined) return undefined;
+    [this.#snapshotError, this.#isSnapshotPending] = before;
+    // Being busy is no error if the latest snapshot is up to date.
+    return role !== 'stopped' && snapshotIndex >= lastApplied ? undefined : startError;
   }
 
   /**
@@ -95,7 +114,7 @@ export class AdminCommands {
     });
     const startError = this.beginSnapshot();
     if (startError !== undefined) finish(new Error(startError));
-    else if (this.#actor.status().snapshotIndex >= targetIndex) finish(undefined);
+    else if (!this.#isSnapshotPending) finish(undefined);
   }
 
   /** Watches the server's events until `resultOf` reports a result. */

@@ -1,6 +1,7 @@
 /** The status report of a key-value server. */
 import type { Status } from '../../../actors/observing/status.js';
 import type { ServerId } from '../../../machines/entry.js';
+import type { AdminCommands } from './adminCommands.js';
 import type { MemoryLimit } from './memoryLimit.js';
 
 /** The reply of RAFTCHART STATUS: the Raft `Status` plus the service's own fields. */
@@ -9,6 +10,8 @@ export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
   readonly transferTo: ServerId | null;
   /** Why the latest snapshot failed, or null. */
   readonly snapshotError: string | null;
+  /** Present while a snapshot that RAFTCHART SNAPSHOT started is being written. */
+  readonly isSnapshotPending?: true;
   /** Memory used by the data and its limit, in bytes. A limit of 0 means none. */
   readonly dataBytes: number;
   readonly dataBytesMax: number;
@@ -25,7 +28,7 @@ export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
 
 export function kvReport(
   status: Status,
-  snapshotError: string | undefined,
+  { snapshotError, isSnapshotPending }: AdminCommands,
   memory: MemoryLimit,
   counts: { readonly keys: number; readonly expires: number },
 ): KvReport {
@@ -37,6 +40,7 @@ export function kvReport(
     leaderId,
     transferTo,
     snapshotError: snapshotError ?? null,
+    ...(isSnapshotPending && { isSnapshotPending }),
     ...memoryFields,
     ...counts,
   };
