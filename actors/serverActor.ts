@@ -28,6 +28,7 @@
  */
 
 import type { Subscription } from 'rxjs';
+import { minOf, pushAll } from '../machines/arrays.js';
 import { decodeConfiguration, serversOf } from '../machines/configuration.js';
 import type { DiskCondition, ServerContext, ServerEvent, Snapshot } from '../machines/context.js';
 import type { Effect } from '../machines/effects.js';
@@ -442,7 +443,7 @@ export class ServerActor {
       },
       onRemoved: () => this.#onRemovalNotice(),
     });
-    this.#subscriptions.push(...subscriptions);
+    pushAll(this.#subscriptions, subscriptions);
   }
 
   #begin(recovered: Recovered, snapshot: Snapshot): void {
@@ -506,7 +507,7 @@ export class ServerActor {
     const { featureLevels } = transport;
     if (featureLevels === undefined) return own;
     const others = serversOf(this.#context!.configuration).filter((id) => id !== this.id);
-    return Math.min(own, ...others.map((id) => featureLevels.get(id) ?? 0));
+    return minOf([own, ...others.map((id) => featureLevels.get(id) ?? 0)]);
   }
 
   #emit(event: RaftEvent): void {

@@ -1,6 +1,7 @@
 /** Membership changes over real sockets, in real time. */
-import { freePorts } from '../../cli/freePorts.js';
+
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { freePorts } from '../../cli/freePorts.js';
 import { eventually } from '../../testing/contracts/transportPair.js';
 import { systemRandom } from '../random.js';
 import { systemClock } from '../time/clock.js';

@@ -12,7 +12,7 @@ const roleLabels = { preCandidate: 'pre-candidate', stopped: 'dead' };
 export function Servers({ shop, servers }) {
   const leader = servers.find(({ role }) => role === 'leader');
   const running = servers.filter(({ role }) => role !== 'stopped');
-  const newest = Math.max(0, ...servers.map(({ lastApplied }) => lastApplied ?? 0));
+  const newest = servers.reduce((max, { lastApplied }) => Math.max(max, lastApplied ?? 0), 0);
   const hasMajority = running.length > servers.length / 2;
   return (
     <section aria-labelledby="servers">

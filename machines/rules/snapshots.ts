@@ -1,4 +1,6 @@
 /** Snapshot rules (§7): log compaction, and both sides of InstallSnapshot. */
+
+import { pushAll } from '../arrays.js';
 import {
   type EventOf,
   latestConfiguration,
@@ -199,18 +201,24 @@ export function installSnapshot(
   patch.configuration = latestConfiguration(log, snapshot);
   const effects: Effect[] = [{ type: 'restore', base }];
   if (keepsSuffix) {
-    effects.push(...installedResponse(context, base, writeNumber), {
-      type: 'compact',
-      index: base.index,
-    });
+    pushAll(effects, [
+      ...installedResponse(context, base, writeNumber),
+      {
+        type: 'compact',
+        index: base.index,
+      },
+    ]);
     return { patch, effects };
   }
   const write = persistBase(context, base);
   effects.unshift(write);
-  effects.push(...installedResponse(context, base, write.number), {
-    type: 'compact',
-    index: base.index,
-  });
+  pushAll(effects, [
+    ...installedResponse(context, base, write.number),
+    {
+      type: 'compact',
+      index: base.index,
+    },
+  ]);
   const { number } = write;
   return { patch: { ...patch, writeNumber: number, savedIndex: 0, savedSince: number }, effects };
 }

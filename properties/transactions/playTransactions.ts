@@ -82,7 +82,9 @@ function observerLaw(
     get sometimes() {
       return sometimes();
     },
-    appliedIn: (applied) => void onApplied(applied),
+    appliedIn: (applied) => {
+      onApplied(applied);
+    },
   };
   return { name: 'Noted', sentence: '', watch: () => watch };
 }

@@ -55,7 +55,12 @@ async function runRaftchartTrial(
   return withCluster(cluster, async () => {
     const background = await startBackground?.({ cluster, client: redisClient, folder });
     const startWorkers = (workers: Workers) => addAppenders(workers, cluster, options.seed);
-    const result = await runTrial(cluster, startWorkers, options, print).finally(background?.stop);
+    let result: Awaited<ReturnType<typeof runTrial>>;
+    try {
+      result = await runTrial(cluster, startWorkers, options, print);
+    } finally {
+      await background?.stop();
+    }
     const readings = await takeReadings(cluster, [...tagKeys, ...(background?.keys ?? [])]);
     const verifyBackground = ({ source, values }: Reading) =>
       background?.verify(values).map((line) => `${source}: ${line}`) ?? [];
@@ -88,7 +93,11 @@ async function runEtcdTrial(
     const background =
       etcdSetup.unsupportedReason === undefined ? await startBackground?.(context) : undefined;
     const startWorkers = (workers: Workers) => addEtcdAppenders(workers, cluster, options.seed);
-    return runTrial(cluster, startWorkers, options, print).finally(background?.stop);
+    try {
+      return await runTrial(cluster, startWorkers, options, print);
+    } finally {
+      await background?.stop();
+    }
   });
 }
 

@@ -146,7 +146,7 @@ export function verifyBigKeys(
     return [
       `acknowledged big values are present: violated: ${key} has ${value.length} ` +
         `characters starting with ${JSON.stringify(value.slice(0, 20))}; expected write ` +
-        `${allowed.join(' or ')}`,
+        allowed.join(' or '),
     ];
   });
 }

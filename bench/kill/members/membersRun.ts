@@ -51,10 +51,14 @@ export async function runMembers(options: KillOptions, folder: string, print: Pr
     const workers = new Workers({ history, seed: options.seed, pauseMs: options.pauseMs });
     print(`${addAppenders(workers, cluster, options.seed)}; seed ${options.seed}`);
     const context = { cluster, folder, history, workers, stallMonitor, print };
-    const { rounds, violations, baselineGapMs } = await runChanges(context, options).finally(() => {
+    let outcome: Awaited<ReturnType<typeof runChanges>>;
+    try {
+      outcome = await runChanges(context, options);
+    } finally {
       stallMonitor.stop();
-      return workers.stop();
-    });
+      await workers.stop();
+    }
+    const { rounds, violations, baselineGapMs } = outcome;
     for (const line of ['', ...outcomeLines(history), '']) print(line);
     for (const line of membersSummary(rounds, acknowledgedMs)) print(line);
     return [
