@@ -48,7 +48,7 @@ export function bootstrapServer(options: FoundOptions): Promise<void> {
   });
 }
 
-/** Bootstrap: an alias of {@link bootstrapServer}. */
+/** Bootstraps an initial member of a new cluster. An alias of {@link bootstrapServer}. */
 export const foundServer = bootstrapServer;
 
 /**
@@ -108,7 +108,10 @@ export interface BootstrapSpec {
 
 /** The term of the first entry. The first leader is elected in a later term. */
 const bootstrapTerm = 1;
-/** Maximum fingerprint length. A longer one is truncated and checksummed, to fit a handshake. */
+/**
+ * Maximum length of the bootstrap fingerprint. A longer one is truncated and checksummed, so that
+ * it fits in a handshake.
+ */
 const fingerprintLengthMax = 500;
 
 /** Writes a server's identity and the first entry to an open, empty store. */
@@ -146,9 +149,9 @@ export function bootstrapFingerprint(servers: readonly ServerId[]): string {
 }
 
 /**
- * Returns the bootstrap fingerprint of an opened store, normally from its identity. Folders written
- * by the first release, and those of servers that joined later, have none there. It is then taken
- * from the configuration, or computed from the members if they have never changed.
+ * Returns the bootstrap fingerprint of an opened store. It normally comes from the store's
+ * identity, but is missing there if the first release wrote the folder or the server joined later.
+ * It is then taken from the configuration, or computed from the members if they have never changed.
  */
 export function recoveredFingerprint(
   { identity }: Recovered,

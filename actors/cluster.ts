@@ -38,7 +38,7 @@ export interface ClusterOptions<C, R, Q = never, A = never> {
   readonly inspect?: Inspect | undefined;
 }
 
-/** A membership change of an in-memory cluster, applied as one change. */
+/** The servers to add to and remove from an in-memory cluster, in a single membership change. */
 export interface ClusterChange {
   /** Servers to create, start and add. */
   readonly add?: readonly ServerId[] | undefined;
@@ -112,7 +112,10 @@ function memoryServerFactory<C, R, Q, A>(
   };
 }
 
-/** Rejects a factory that reuses an instance: every server would apply each command to it. */
+/**
+ * Wraps a state machine factory so that returning the same instance twice is an error. If servers
+ * shared an instance, each of them would apply every command to it.
+ */
 function requireDistinctInstances<C, R, Q, A>(
   make: MakeStateMachine<C, R, Q, A>,
 ): MakeStateMachine<C, R, Q, A> {
@@ -200,7 +203,7 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
     return this.#client.query(query, options);
   }
 
-  /** Retries on another server if the watched one stops. */
+  /** Runs a watch on one server, and retries it on another if that server stops. */
   async watch(query: Q, options?: WatchOptions): Promise<A> {
     for (;;) {
       try {

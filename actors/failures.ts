@@ -1,6 +1,6 @@
-/** Failed replicated actors, as reported by `events$` and `status()`. */
+/** Defines how `events$` and `status()` report replicated actors that have failed. */
 
-/** A replicated instance that has failed. */
+/** An instance of a replicated machine that has failed. */
 export interface FailedInstance {
   readonly machine: string;
   readonly key: string;

@@ -13,7 +13,7 @@ import type { ServerTime } from './serverTime.js';
 export interface MailboxOptions {
   readonly time: ServerTime;
   readonly reads: ReadQueue;
-  /** Called after each step, to perform its effects. */
+  /** Called after each step of the statechart, to perform that step's effects. */
   readonly onStep: (
     event: ServerEvent,
     before: ServerSnapshot,
@@ -77,7 +77,7 @@ export class Mailbox {
     clock.defer(flush);
   }
 
-  /** Flushes proposals immediately, unless overdue heartbeats must be sent first. */
+  /** Appends the queued proposals immediately, unless overdue heartbeats must be sent first. */
   flushNow(): void {
     const { clock, timers } = this.#options.time;
     if (this.#pendingProposals.length > 0 && !timers.checkOverdue(clock.monotonicMs()))

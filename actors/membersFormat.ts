@@ -1,11 +1,11 @@
 /**
- * Membership requests and reports. They are encoded as JSON, since they are rare, small and useful
- * for debugging.
+ * Defines and encodes membership requests and reports. They use JSON, because they are rare and
+ * small, and readable text helps with debugging.
  */
 import type { ServerId } from '../machines/entry.js';
 import type { MemberStatus } from './observing/status.js';
 
-/** A membership change, as a difference from the current members. All parts form one change. */
+/** A membership change, relative to the current members. Its parts are applied as one change. */
 export interface MembersChange {
   /** Servers to add, with the addresses that their peers connect to. */
   readonly add?: Readonly<Record<ServerId, string>> | undefined;
@@ -13,14 +13,17 @@ export interface MembersChange {
   readonly remove?: readonly ServerId[] | undefined;
   /** New addresses for existing members. */
   readonly move?: Readonly<Record<ServerId, string>> | undefined;
-  /** Rejects the change unless the latest configuration has this log index. */
+  /** If set, the change is rejected unless the latest configuration has this log index. */
   readonly ifIndex?: number | undefined;
 }
 
 /** The cluster's membership according to one server's log, which may be stale. */
 export interface MembersReport {
   readonly cluster: string;
-  /** The bootstrap fingerprint (the initial members); empty if a joining server lacks it yet. */
+  /**
+   * The bootstrap fingerprint, which identifies the cluster's initial members. Empty if the
+   * reporting server is still joining and has not learned it yet.
+   */
   readonly founding: string;
   /** The leader, if the server knows it. */
   readonly leaderId?: ServerId | undefined;
@@ -29,11 +32,14 @@ export interface MembersReport {
   /** Whether that configuration is committed. */
   readonly isCommitted: boolean;
   readonly members: readonly MemberStatus[];
-  /** The target voters of the change in progress; empty if there is none. */
+  /** The servers that will be voters after the change in progress; empty if there is no change. */
   readonly wanted: readonly ServerId[];
   /** Every id that was ever removed. These ids cannot be reused. */
   readonly retired: readonly ServerId[];
-  /** The reporting server's Redis address by its id, if it has one. Absent in release 0.2.0. */
+  /**
+   * The address of the reporting server's Redis front end, if it has one, keyed by that server's
+   * id. Release 0.2.0 does not send this field.
+   */
   readonly fronts?: Readonly<Record<ServerId, string>>;
 }
 

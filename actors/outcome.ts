@@ -3,9 +3,9 @@
 import type { CachedResult } from './applying/sessions.js';
 
 export type EntryOutcome =
-  /** Applied at `index`. */
+  /** The entry was applied at `index`. */
   | { readonly type: 'done'; readonly index: number; readonly value: unknown }
-  /** Applied, and the state machine threw, as it does on every server. */
+  /** The entry was applied, and the state machine threw. It throws on every server alike. */
   | { readonly type: 'threw'; readonly index: number; readonly error: unknown }
   /** The encoded result of a session's command, whether just applied or cached. */
   | { readonly type: 'answered'; readonly answer: CachedResult }

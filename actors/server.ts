@@ -46,7 +46,7 @@ export type { RaftEvent } from './observing/raftEvents.js';
  */
 export type Outcome<R> =
   | { readonly type: 'done'; readonly index: number; readonly value: R }
-  /** Applied, and the state machine threw, as it does on every server. */
+  /** The command was applied, and the state machine threw. It throws on every server alike. */
   | { readonly type: 'threw'; readonly index: number; readonly error: RaftError }
   | { readonly type: 'notDone' | 'unknown'; readonly error: RaftError };
 
@@ -79,9 +79,9 @@ export interface Connection<C, R, Q = never, A = never> extends AsyncDisposable 
   /** Runs a query, which is linearizable by default. Rejects with a {@link RaftError}. */
   query(query: Q, options?: ReadOptions): Promise<A>;
   /**
-   * A long-polling query against one server's local state, for state machines that implement
-   * `watch`. Resolves when the result changes or the hold time elapses. Rejects with
-   * RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
+   * Runs a long-polling query against one server's local state. The state machine must implement
+   * `watch`. Resolves when the result changes, or when the server's wait limit (`holdMs`) elapses.
+   * Rejects with RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
    */
   watch(query: Q, options?: WatchOptions): Promise<A>;
   /** Stops the server or cluster. Idempotent. */
@@ -104,9 +104,9 @@ export interface Server<C, R, Q = never, A = never> extends Connection<C, R, Q, 
    */
   transferLeadership(to?: ServerId): Promise<void>;
   /**
-   * Changes the membership, through any server. Resolves once the final configuration is committed.
-   * The signal aborts the wait, not the change. Rejects with a {@link RaftError};
-   * RAFT_CHANGE_REFUSED means that nothing changed.
+   * Changes the membership, and may be called on any server. Resolves once the final configuration
+   * is committed. The signal aborts the wait, not the change. Rejects with a {@link RaftError} on
+   * failure; RAFT_CHANGE_REFUSED means that nothing changed.
    */
   changeMembers(change: MembersChange, options?: ChangeOptions): Promise<void>;
   /** Takes a snapshot now, in addition to the automatic ones. Resolves once it is stored. */
@@ -305,7 +305,10 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
     return this.stop();
   }
 
-  /** Starts an operation, and waits for the event that ends it. `code` is used for rejections. */
+  /**
+   * Starts an operation, and waits for the event that ends it. If the operation fails with a
+   * reason, rejects with the error code `code`.
+   */
   #awaitOperation(
     code: RaftErrorCode,
     begin: () => OperationResult,

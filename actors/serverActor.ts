@@ -390,7 +390,7 @@ export class ServerActor {
     return !this.#isStopped && this.#context?.leadership !== undefined;
   }
 
-  /** Returns the jump-free wall clock that timestamps entries, in ms since 1970. */
+  /** Returns the time with which entries are stamped, in ms since 1970. This clock never jumps. */
   wallMs(): number {
     return this.#time.clock.wallMs();
   }
@@ -409,7 +409,10 @@ export class ServerActor {
     return this.#options.stateMachine;
   }
 
-  /** Settles everything pending, and releases all timers, files and sockets. Idempotent. */
+  /**
+   * Stops the server. Settles all pending requests, and releases all timers, files and sockets.
+   * Idempotent.
+   */
   stop(done: () => void): void {
     this.#halt('the server stopped');
     const { transport, store } = this.#options;
@@ -500,7 +503,10 @@ export class ServerActor {
     this.#snapshots.onLeadershipLost();
   }
 
-  /** Returns the cluster's lowest feature level. Without handshakes, all run the same release. */
+  /**
+   * Returns the lowest feature level in the cluster. If the transport has no handshakes, all
+   * servers are assumed to run this release.
+   */
   #lowestFeatureLevel(): number {
     const { transport } = this.#options;
     const { featureLevel: own } = releaseFields;
@@ -645,8 +651,8 @@ export class ServerActor {
 }
 
 /**
- * Whether a term write is superseded by a later vote write in the same step. The later write holds
- * both, so skipping the first saves an fsync.
+ * Whether `effect` writes the term, and a later effect of the same step writes the vote. The vote
+ * write includes the term, so skipping the first write saves an fsync.
  */
 function isSuperseded(effect: Effect, effects: readonly Effect[]): boolean {
   if (effect.type !== 'persist' || !effect.isVote) return false;
@@ -688,7 +694,7 @@ class AdmissionControl {
     return { refusal: 'RAFT_OVERLOADED', reason };
   }
 
-  /** Resets the count on becoming leader to the size of the unapplied entries. */
+  /** Sets the count of uncommitted bytes. A new leader passes the size of its unapplied entries. */
   reset(uncommittedBytes: number): void {
     this.#uncommittedBytes = uncommittedBytes;
   }

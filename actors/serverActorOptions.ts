@@ -29,7 +29,7 @@ export interface ServerActorOptions {
   readonly clockJumpMaxMs?: number | undefined;
   /** Limits of the session table. They affect replicated state, so all servers must agree. */
   readonly sessionLimits?: Partial<SessionLimits> | undefined;
-  /** Work limits per event-loop tick, which the simulator lowers. */
+  /** Limits on how much work the server does in one event-loop tick. The simulator lowers them. */
   readonly turnLimits?: Partial<TurnLimits> | undefined;
   /** Replaces the server statechart, for mutation tests. */
   readonly machine?: typeof server | undefined;

@@ -1,7 +1,6 @@
 /**
- * Assembles a server's time sources: a clock that never jumps and is checked against cluster time,
- * the protocol timers, and latency measurements. These post events to the statechart and emit
- * diagnostics.
+ * Sets up a server's clock, protocol timers and latency measurements. The clock never jumps, and is
+ * checked against cluster time. These parts post events to the statechart and emit diagnostics.
  */
 import type { ServerEvent } from '../machines/context.js';
 import type { RaftEvent } from './observing/raftEvents.js';

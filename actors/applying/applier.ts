@@ -22,7 +22,10 @@ import type { BytesStateMachine } from './bytesStateMachine.js';
 import { type SessionLimits, SessionTable } from './sessions.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
-/** Time budget of one slice, in ms. The clock is read every `entriesPerClockCheck` entries. */
+/**
+ * How long one slice may keep applying entries, in ms. The elapsed time is checked after every
+ * `entriesPerClockCheck` entries.
+ */
 const sliceMsMax = 4;
 const entriesPerClockCheck = 64;
 
@@ -54,7 +57,10 @@ export class Applier {
   #sessions: SessionTable;
   #entriesSinceSnapshot = 0;
   #bytesSinceSnapshot = 0;
-  /** Set while replaying the log recovered at startup, which ends with `last`. */
+  /**
+   * Set while the log recovered at startup is being replayed. `last` is that log's last entry, and
+   * `end` tells the state machine that the replay is over.
+   */
   #replay: { readonly last: LogBase; readonly end: () => void } | undefined;
 
   constructor(options: ApplierOptions) {
@@ -84,13 +90,17 @@ export class Applier {
     return { entries: this.#entriesSinceSnapshot, bytes: this.#bytesSinceSnapshot };
   }
 
-  /** Subtracts the amount of log that a newly stored snapshot covers. */
+  /**
+   * Subtracts what a new snapshot covers from the amount of log applied since the last snapshot.
+   */
   onSnapshotStored({ entries, bytes }: AppliedSize): void {
     this.#entriesSinceSnapshot = Math.max(0, this.#entriesSinceSnapshot - entries);
     this.#bytesSinceSnapshot = Math.max(0, this.#bytesSinceSnapshot - bytes);
   }
 
-  /** Starts replay mode for the log recovered at startup, which ends with `last`. */
+  /**
+   * Tells the state machine that the recovered log, up to entry `last`, is about to be replayed.
+   */
   beginReplay(last: LogBase): void {
     const end = this.#options.stateMachine.replay?.();
     if (end !== undefined) this.#replay = { last, end };
@@ -141,7 +151,7 @@ export class Applier {
     this.#bytesSinceSnapshot = 0;
   }
 
-  /** Ends replay at the first entry that is past the recovered log or has a newer term. */
+  /** Ends the replay if this entry is past the end of the recovered log or has a newer term. */
   #endReplayAt({ index, term }: Entry): void {
     const { last, end } = this.#replay!;
     if (index <= last.index && term <= last.term) return;
@@ -170,7 +180,10 @@ export class Applier {
     return { type: 'done', index: entry.index, value: undefined };
   }
 
-  /** An error thrown by the state machine is the command's outcome, not a server failure. */
+  /**
+   * Applies a command. If the state machine throws, the error becomes the command's outcome and the
+   * server keeps running.
+   */
   #applyCommand(entry: Entry): EntryOutcome {
     const { index } = entry;
     try {
@@ -207,7 +220,9 @@ export class Applier {
     return outcome;
   }
 
-  /** Encodes an outcome for the session table. An encoding failure becomes the client's error. */
+  /**
+   * Encodes an outcome for the session table. If encoding fails, the client receives that error.
+   */
   #encodeOutcome(outcome: EntryOutcome): Extract<EntryOutcome, { type: 'answered' }> {
     const { index, value } = outcome as Extract<EntryOutcome, { type: 'done' }>;
     let error = outcome.type === 'threw' ? outcome.error : undefined;

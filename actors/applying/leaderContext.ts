@@ -1,4 +1,4 @@
-/** The leader context, through which a state machine does leader-only work. */
+/** Defines the leader context, which a state machine uses to do work only on the leader. */
 import type { Clock } from '../time/clock.js';
 
 /** Leader context: passed to `StateMachine.lead`, and valid while the server is the leader. */

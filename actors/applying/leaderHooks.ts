@@ -1,4 +1,6 @@
-/** Runs a state machine's leader-only hooks: `elected`, `lead` and the cleanup of `lead`. */
+/**
+ * Runs a state machine's leader-only hooks: `elected`, `lead` and the cleanup that `lead` returns.
+ */
 import { type ProposedEntry, proposal } from '../../machines/entry.js';
 import type { SettleCallback } from '../outcome.js';
 import type { Clock } from '../time/clock.js';
@@ -10,7 +12,7 @@ export interface LeaderHooksOptions {
   readonly clock: Clock;
   /** Returns the cluster's lowest feature level. See `Office.level`. */
   readonly level: () => number;
-  /** Returns whether the proposal was appended. */
+  /** Proposes an entry, and returns whether it was appended to the log. */
   readonly propose: (entry: ProposedEntry, settle: SettleCallback) => boolean;
 }
 
@@ -30,7 +32,10 @@ export class LeaderHooks {
     if (command !== undefined) propose(proposal('command', command), () => {});
   }
 
-  /** Calls `lead` once per term. The leader must have applied an entry of its own term first. */
+  /**
+   * Calls the state machine's `lead` hook, once per term. Call this only after the leader has
+   * applied an entry of its own term.
+   */
   startLeading(term: number): void {
     const { stateMachine, clock, level } = this.#options;
     if (this.#isLeading || stateMachine.lead === undefined) return;

@@ -28,7 +28,10 @@ export interface SessionLimits {
   readonly sessionExpiryMs: number;
   /** Maximum total size of cached results, including per-result overhead. Default 64 MiB. */
   readonly answerBytesMax: number;
-  /** How many sequence numbers are accepted, counting from `firstUnacknowledged`. Default 256. */
+  /**
+   * Maximum number of commands in flight per session: only this many sequence numbers are accepted,
+   * starting at `firstUnacknowledged`. Default 256.
+   */
   readonly requestsInFlightMax: number;
 }
 
@@ -57,7 +60,7 @@ export interface SessionSnapshot {
   /** Log time of the session's latest entry, in ms. */
   readonly touchedMs: number;
   readonly firstUnacknowledged: number;
-  /** Cached results by sequence number, in the order of application. */
+  /** The cached results by sequence number, in the order in which their commands were applied. */
   readonly answers: ReadonlyMap<number, CachedResult>;
 }
 
@@ -78,7 +81,10 @@ interface MutableSession extends Omit<SessionSnapshot, 'answers'> {
   readonly answers: ChurnMap<number, CachedResult>;
   /** Total size of the session's cached results, including overhead. */
   bytes: number;
-  /** For copy-on-write. If the table's generation is newer, copy the session before changing it. */
+  /**
+   * The table's generation when this session object was created. If the table's is newer now, a
+   * frozen view may share the object, so it must be copied before it is changed.
+   */
   readonly generation: number;
 }
 

@@ -1,4 +1,7 @@
-/** The replicated state machine, which applies committed commands in order (§2), and its codec. */
+/**
+ * Defines the interfaces of the replicated state machine, which applies committed commands in order
+ * (§2), and of its codec.
+ */
 import type { ServerId } from '../../machines/entry.js';
 import type { FailedInstance, Failures } from '../failures.js';
 import { RaftError, type RaftErrorCode } from '../raftError.js';
@@ -8,7 +11,7 @@ import type { LeaveOffice, Office } from './leaderContext.js';
 export interface AppliedEntry {
   readonly index: number;
   readonly term: number;
-  /** Log time, ms since 1970. */
+  /** Log time: the timestamp that the leader gave the entry, in ms since 1970. */
   readonly at: number;
   /** Returns a deterministic pseudo-random number in [0, 1), seeded by the entry. */
   random(): number;
@@ -35,7 +38,7 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * command is logged as a `newerCommand` entry, which releases at feature level 1 refuse to read.
    */
   isNewer?(command: C): boolean;
-  /** Advances log time to `at` (ms), for an entry at `index` that applies no command. */
+  /** Advances log time to `at` (ms). Called for an entry, at `index`, that applies no command. */
   tick?(at: number, index?: number): void;
   /** Returns the log time (ms) of the earliest pending timer, if any. */
   dueMs?(): number | undefined;
@@ -46,7 +49,10 @@ export interface StateMachine<C, R, Q = never, A = never> {
   snapshot(): Iterable<Uint8Array>;
   /** Replaces the state with the output of `snapshot`. Chunk boundaries may differ. */
   restore(chunks: Iterable<Uint8Array>): void;
-  /** Incremental `restore`, for states so large that restoring would block the event loop. */
+  /**
+   * Starts an incremental restore. Implement it if the state is so large that a single `restore`
+   * call would block the event loop.
+   */
   beginRestore?(): IncrementalRestore;
   /**
    * Called at startup before the recovered log is replayed. Returns a function that is called when
@@ -56,14 +62,15 @@ export interface StateMachine<C, R, Q = never, A = never> {
   replay?(): () => void;
   /**
    * Called when this server is elected. May return a command to append before any client's command.
-   * For `level`, see {@link Office}.
+   * `level` is the lowest feature level in the cluster; see {@link Office}.
    */
   elected?(level: number): C | undefined;
   /** Returns the failed instances that need an operator's attention, for `status()`. */
   failures?(): Failures;
   /**
-   * Called once, before the first apply. Call `listener` for each instance that fails, to emit it
-   * on `events$`. It is safe to call it during an apply.
+   * Registers a failure listener. Called once, before the first apply. The state machine calls
+   * `listener` for each instance that fails, even during an apply, and the server emits the failure
+   * on `events$`.
    */
   whenFailed?(listener: (failed: FailedInstance) => void): void;
   /**

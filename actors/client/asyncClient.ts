@@ -70,9 +70,10 @@ export class AsyncClient<C, R, Q = never, A = never> implements AsyncDisposable 
   }
 
   /**
-   * A long-polling query against one server's local state. Resolves when the result changes or the
-   * server's hold time elapses, retrying on other servers as needed. To miss no change, watch again
-   * from the returned state. Rejects with RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
+   * Runs a long-polling query against one server's local state, retrying on other servers as
+   * needed. Resolves when the result changes, or when the server's wait limit (`holdMs`) elapses.
+   * To avoid missing a change, start the next watch from the returned state. Rejects with
+   * RAFT_APPLY_THREW, the signal's reason or RAFT_STOPPED.
    */
   async watch(query: Q, { signal }: WatchOptions = {}): Promise<A> {
     signal?.throwIfAborted();

@@ -1,4 +1,4 @@
-/** `createClient`: the public client of a remote cluster. */
+/** Provides `createClient`, which creates the public client for a remote cluster. */
 import type { MakeStateMachine } from '../applying/stateMachine.js';
 import { type Clock, systemClock } from '../time/clock.js';
 import { AsyncClient, type AsyncClientOptions } from './asyncClient.js';

@@ -67,7 +67,7 @@ export class SessionClient {
     return requestId;
   }
 
-  /** Cancels a request: as `notDone` if it definitely has no effect, otherwise as `unknown`. */
+  /** Cancels a request. Its outcome is `notDone` if it definitely has no effect, else `unknown`. */
   abort(requestId: number): void {
     this.#dispatch({ type: 'abort', number: requestId, atMs: this.#nowMs() });
   }
@@ -86,8 +86,8 @@ export class SessionClient {
   }
 
   /**
-   * Queues events to avoid re-entrancy: a port may respond synchronously, and a callback may submit
-   * a new request.
+   * Passes an event to the statechart. Events are queued to avoid re-entrancy, because a port may
+   * respond synchronously, and a callback may submit a new request.
    */
   #dispatch(event: ClientEvent): void {
     this.#events.push(event);
@@ -125,7 +125,7 @@ export class SessionClient {
     }
   }
 
-  /** Keeps a single timer, set to the earliest requested time. */
+  /** Schedules a wake-up no later than `atMs`. A single timer is set to the earliest such time. */
   #wakeBy(atMs: number): void {
     if (atMs >= this.#wakeMs) return;
     this.#cancelWake?.();

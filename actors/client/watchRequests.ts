@@ -1,4 +1,7 @@
-/** Client side of watches, which are idempotent and retried, and need no leader or session. */
+/**
+ * Sends a client's watches (long-polling queries). A watch is idempotent, so it can simply be
+ * retried, and it needs no leader or session.
+ */
 import type { CallOutcome } from '../../machines/client/clientContext.js';
 import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from '../transport/transport.js';

@@ -11,7 +11,7 @@ export interface DiskMonitorOptions {
   readonly stallMs: number;
   /** Returns the recent write latency, in ms. */
   readonly recentLatencyMs: () => number;
-  /** Reports the latency of a sampled write. */
+  /** Called with the latency of each write that was timed, in ms. */
   readonly onLatencySample: (ms: number) => void;
   /** Makes the store check for free space again. */
   readonly findRoom: () => void;
@@ -22,9 +22,9 @@ export interface DiskMonitorOptions {
 const freeSpacePollMs = 1_000;
 /** A write counts as stalled once it takes this many times as long as recent writes. */
 const latencyFactor = 4;
-/** The timeout derived from `latencyFactor` is capped at this many times `stallMs`. */
+/** Caps the stall timeout that `latencyFactor` yields, as a multiple of `stallMs`. */
 const stallFactorMax = 5;
-/** Assumed worst-case disk throughput, which extends the timeout for large writes. */
+/** Assumed worst-case disk throughput. It is used to extend the stall timeout of large writes. */
 const bytesPerMs = 10_000;
 
 export class DiskMonitor {
@@ -35,7 +35,7 @@ export class DiskMonitor {
   #headSinceMs = 0;
   /** The largest pending write. */
   #largestWrite = { number: 0, bytes: 0 };
-  /** The write whose latency is being sampled, and its start time. Number 0 means none. */
+  /** The write that is being timed, and its start time. `number` is 0 if there is none. */
   #sampledWrite = { number: 0, atMs: 0 };
   #isStalled = false;
   #hasFreeSpace = true;
@@ -116,8 +116,8 @@ export class DiskMonitor {
   }
 
   /**
-   * Schedules a check. It runs a tick after its timer, so that writes that completed while the
-   * process was paused are seen first.
+   * Schedules a stall check. The check runs one event-loop tick after its timer fires, so that it
+   * sees the writes that completed while the process was paused.
    */
   #scheduleCheck(ms: number): void {
     const { clock } = this.#options;

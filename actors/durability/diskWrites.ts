@@ -1,6 +1,6 @@
 /**
- * A server's write path: checks that a write keeps committed entries, passes it to the store, and
- * releases the messages that wait for it once it is durable.
+ * Handles a server's writes. Checks that a write would not overwrite committed entries, and passes
+ * it to the store. Once the write is durable, sends the messages that were waiting for it.
  */
 
 import type { DiskCondition, ServerEvent } from '../../machines/context.js';

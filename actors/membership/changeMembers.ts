@@ -17,7 +17,10 @@ import { removedReason } from './members.js';
 /** The latest configuration in a log. */
 type MembershipView = Pick<MembersReport, 'members' | 'index' | 'wanted' | 'isCommitted'>;
 
-/** The log in which a change's progress is tracked: a given server's, or the most advanced one. */
+/**
+ * A view of the log that is polled to follow a membership change. It is either one particular
+ * server's log, or the log of whichever server has the highest commit index.
+ */
 export interface ChangeLog {
   members(): MembershipView | undefined;
   /** The highest known term. */
@@ -31,18 +34,18 @@ export interface PendingChangeOptions {
   readonly events$: Observable<RaftEvent>;
   readonly port: RequestPort;
   readonly clock: Clock;
-  /** Timeout for the change to start, in ms. */
+  /** How long to wait for the change to start, in ms. */
   readonly timeoutMs: number;
   /** The id of the waiting server, if any. The wait ends when that server stops. */
   readonly id?: string | undefined;
 }
 
 export interface ChangeOptions {
-  /** Stops waiting. The change itself continues. */
+  /** Aborts the wait. The membership change itself continues. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Called once: without an error if the change has completed. */
+/** Called once, with the error, or without one if the change has completed. */
 type ChangeCallback = (error?: Error) => void;
 
 /** Interval for polling the log and for retrying the request, in ms. */
@@ -198,7 +201,10 @@ export function mostAdvancedLog(servers: () => readonly ServerActor[]): ChangeLo
   };
 }
 
-/** Whether a configuration, or its change in progress, satisfies the requested change. */
+/**
+ * Whether a configuration already includes the requested change, or will include it once its change
+ * in progress completes.
+ */
 function satisfiesChange({ members, wanted }: MembershipView, change: MembersChange): boolean {
   const { add = {}, remove = [], move = {} } = change;
   const voters = members.filter(({ role }) => role === 'voter').map(({ id }) => id);

@@ -14,11 +14,17 @@ export const handshakeTimeoutMs = 3_000;
 export interface LearnerHandshakeOptions {
   readonly transport: Transport;
   readonly clock: Clock;
-  /** The addresses given at startup. A transport without handshakes reaches only these. */
+  /**
+   * The server addresses given at startup. A transport that does not support handshakes can reach
+   * only these servers.
+   */
   readonly servers: Readonly<Record<ServerId, string>>;
 }
 
-/** Calls `done` once: with all joining servers as learners, or with why one cannot be added. */
+/**
+ * Performs a handshake with each joining server. Calls `done` once, either with all of them as
+ * learners, or with the reason why one of them cannot be added.
+ */
 export function handshakeWithLearners(
   { transport, clock, servers }: LearnerHandshakeOptions,
   addresses: Readonly<Record<ServerId, string>>,

@@ -48,8 +48,8 @@ import {
 } from './resultingQuorum.js';
 
 /**
- * Called once, with the index of the change's first entry or with why the change did not start.
- * `isRetryable` means that this leader or the next one may accept it soon.
+ * Called once, with the index of the change's first entry, or with the reason why the change did
+ * not start. `isRetryable` means that this leader or the next one may accept the change soon.
  */
 export type ChangeStartCallback = (
   rejection: string | undefined,
@@ -66,7 +66,10 @@ export interface MembershipManagerOptions {
   readonly cluster: string;
   /** The address of this process's Redis front end, if any. */
   readonly front?: string | undefined;
-  /** The addresses given at startup. They take precedence over the log until the first change. */
+  /**
+   * The server addresses given at startup. They take precedence over the addresses in the log until
+   * the first membership change.
+   */
   readonly servers: Readonly<Record<ServerId, string>>;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -91,7 +94,7 @@ export class MembershipManager {
   #leaderId: ServerId | undefined;
   /** The addresses of the transport's current peers, by server id. */
   #peerAddresses: Readonly<Record<ServerId, string>>;
-  /** Index of the last configuration that was reported, or the commit index at startup. */
+  /** Log index of the last configuration passed to `onCommitted`. At startup, the commit index. */
   #reportedIndex = 0;
 
   constructor(options: MembershipManagerOptions) {
@@ -104,9 +107,9 @@ export class MembershipManager {
   }
 
   /**
-   * Returns the peers with which to open the transport: the startup addresses, completed from the
-   * log. After a membership change, `onStep` supplies the log's addresses instead, and the startup
-   * addresses serve as fallbacks.
+   * Returns the peers with which to open the transport. They have the startup addresses, and any
+   * missing address comes from the log. If the membership has ever changed, `onStep` supplies the
+   * log's addresses instead, and the startup addresses serve as fallbacks.
    */
   initialPeers(config: Configuration): Pick<TransportOptions, 'servers' | 'isNewcomer'> {
     const { id, servers, transport } = this.#options;
@@ -171,7 +174,10 @@ export class MembershipManager {
     return leadership !== undefined && config.retired.includes(id);
   }
 
-  /** Whether this removed leader must keep running, because it has not yet sent TimeoutNow. */
+  /**
+   * Whether this server is a removed leader that must keep running, because it has not yet sent
+   * TimeoutNow to its successor.
+   */
   mustKeepRunning(context: ServerContext): boolean {
     return this.isHandingOver(context) && !context.leadership!.hasToldTimeoutNow;
   }
@@ -239,7 +245,10 @@ export class MembershipManager {
     );
   }
 
-  /** Returns the context if this leader can start a change; otherwise passes `done` the reason. */
+  /**
+   * Returns the statechart's context if this server is a leader that can start a change. Otherwise
+   * calls `done` with the reason why it cannot.
+   */
   #requireLeader(done: ChangeStartCallback): ServerContext | undefined {
     const { id, context } = this.#options;
     const current = context();
@@ -276,12 +285,15 @@ export class MembershipManager {
     };
   }
 
-  /** Returns the bootstrap fingerprint. A joined server has it only in the configuration. */
+  /** Returns the bootstrap fingerprint. A server that joined later has it only in `config`. */
   #fingerprintOf(config: Configuration): string {
     return config.founding || this.#options.fingerprint();
   }
 
-  /** Returns an error if a remaining server may run a release without membership changes. */
+  /**
+   * Returns an error message if a server that stays in the cluster may be running a release that
+   * does not support membership changes.
+   */
   #checkFeatureLevels(ids: readonly ServerId[], { add = {} }: MembersChange): string | undefined {
     const { featureLevels } = this.#options.transport;
     if (featureLevels === undefined) return undefined;
@@ -296,7 +308,10 @@ export class MembershipManager {
     return `${reason} first`;
   }
 
-  /** Returns the members with current addresses. The first change records the startup addresses. */
+  /**
+   * Returns the members with their current addresses. Before the first membership change these are
+   * the startup addresses, which that change then records in the log.
+   */
   #knownMembers(config: Configuration, move: MembersChange['move'] = {}): readonly Member[] {
     const { servers } = this.#options;
     return [...config.members, ...config.outgoing].map((member) => {
@@ -309,8 +324,8 @@ export class MembershipManager {
 }
 
 /**
- * Returns the target voters of a change. Removing exactly the servers that are being added cancels
- * the whole change in progress.
+ * Returns the servers that will be voters after a change. As a special case, a request to remove
+ * exactly the servers that are still being added cancels the whole change in progress.
  */
 function targetVoters(
   { add = {}, remove = [] }: MembersChange,

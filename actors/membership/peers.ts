@@ -28,7 +28,7 @@ export function peersOf(
   return { servers, stores, retired, level, founding, index };
 }
 
-/** Maps server ids to a field of the member, skipping empty values. */
+/** Returns one field of each member, keyed by server id. Skips members whose field is empty. */
 export function fieldById(
   members: readonly Member[],
   field: 'address' | 'storeId',

@@ -10,16 +10,19 @@ import { hasRecentContact } from '../../machines/rules/membership.js';
 import { handshakeTimeoutMs, type LearnerHandshakeOptions } from './learnerHandshake.js';
 
 export interface MoveResults {
-  /** The outcome of the handshake at each new address: undefined if that very server answered. */
+  /** The handshake error of each moved server; undefined if it answered at its new address. */
   readonly errors: ReadonlyMap<ServerId, Error | undefined>;
-  /** Other servers count only if they have responded since this time, in ms. */
+  /**
+   * Servers that are not being moved count towards the quorum only if they have responded since
+   * this time, in ms.
+   */
   readonly sinceMs: number;
 }
 
 /**
- * Performs a handshake with each moved server at its new address, unless the transport has none,
- * and calls `done` once. If one fails, the majority rests on the other servers, which get two
- * heartbeats to show that they still run.
+ * Performs a handshake with each moved server at its new address, if the transport supports
+ * handshakes, and calls `done` once. If a handshake fails, the quorum depends on the other servers.
+ * `done` is then delayed by two heartbeats, so that they can show that they are still running.
  */
 export function handshakeWithMoved(
   { transport, clock }: Omit<LearnerHandshakeOptions, 'servers'>,
@@ -49,7 +52,7 @@ export function handshakeWithMoved(
 
 export interface QuorumRejection {
   readonly reason: string;
-  /** Whether the missing servers may merely be slow. */
+  /** Whether a retry may succeed, because the servers that did not answer may merely be slow. */
   readonly isRetryable: boolean;
 }
 
@@ -83,9 +86,9 @@ export function validateResultingQuorum(
 }
 
 /**
- * Whether a follower has responded since `sinceMs`, and has the committed entry of the latest
- * election or change. Without that entry its contact time proves nothing: an election resets it,
- * and after a move it dates from the old address.
+ * Whether a follower has responded since `sinceMs`. It must also hold the latest no-op or
+ * configuration entry, if that entry is committed. Otherwise its last contact time proves nothing:
+ * an election resets that time, and after a move it may date from the old address.
  */
 function isContactCurrent(
   { id: ownId, configuration, commitIndex, leadership }: ServerContext,

@@ -1,6 +1,6 @@
 /**
- * Read-only inspection of a stopped server's data folder: its identity, the membership, the end of
- * the log and the commit index.
+ * Inspects a stopped server's data folder without modifying it. Reports the server's identity, the
+ * membership, the last log entry and the commit index.
  */
 import type { Configuration } from '../../machines/configuration.js';
 import { noSnapshot, type Snapshot } from '../../machines/context.js';
@@ -36,8 +36,8 @@ const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'
 };
 
 /**
- * Inspects an existing folder. Yields undefined if it was never initialized, and an error if it is
- * damaged or in use.
+ * Inspects an existing data folder. Calls back with undefined if it was never initialized, and with
+ * an error if it is damaged or in use.
  */
 export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): void {
   disk.prepare((lockError, release) => {

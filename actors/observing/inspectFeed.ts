@@ -113,7 +113,10 @@ export function inspectFeed({ id, steps$ }: InspectableActor, inspect: Inspect):
   });
 }
 
-/** Adds a prefix: inspectors display an actor's id only if it differs from its session id. */
+/**
+ * Returns a server's XState session id: its id with a prefix. The prefix is needed because
+ * inspectors display an actor's id only if it differs from the session id.
+ */
 function sessionIdOf(id: ServerId): string {
   return `raft:${id}`;
 }
@@ -142,7 +145,7 @@ function plainSnapshot({ value, context }: ServerSnapshot): PlainSnapshot {
   return {
     status: 'active',
     value,
-    // The context is copied lazily: that is expensive, and many inspectors read few snapshots.
+    // Copy the context lazily: copying is expensive, and many inspectors read few snapshots.
     get context() {
       contextCopy ??= toPlain(context);
       return contextCopy;

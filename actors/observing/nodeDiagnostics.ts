@@ -23,7 +23,7 @@ interface EventSource {
 
 /**
  * Publishes a server's events on `raftchart:event` until the returned function is called or the
- * server stops. Without subscribers, an event costs one check.
+ * server stops. If the channel has no subscribers, the only cost per event is checking for them.
  */
 export function publishEvents({ id, events$ }: EventSource): () => void {
   const channel = diagnosticsChannel.channel(eventsChannelName);

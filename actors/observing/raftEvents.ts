@@ -32,7 +32,8 @@ export type RaftEvent =
   /** The server's state was replaced by a snapshot from the leader. */
   | { readonly type: 'snapshotInstalled'; readonly index: number; readonly bytes: number }
   /**
-   * Taking, sending or receiving a snapshot failed and will be retried. The previous one is kept.
+   * Taking, sending or receiving a snapshot failed and will be retried. The previous snapshot is
+   * kept.
    */
   | {
       readonly type: 'snapshotFailed';
@@ -40,8 +41,8 @@ export type RaftEvent =
       readonly error: Error;
     }
   /**
-   * A follower lost entries up to `index` that it had acknowledged; the leader resends them. The
-   * follower runs on an old copy of its folder, or its disk loses synced writes.
+   * A follower lost entries up to `index` that it had acknowledged, and the leader resends them.
+   * Either the follower runs on an old copy of its data folder, or its disk loses synced writes.
    */
   | { readonly type: 'entriesForgotten'; readonly by: ServerId; readonly index: number }
   /**
@@ -53,9 +54,7 @@ export type RaftEvent =
   | { readonly type: 'stalled'; readonly ms: number }
   /** The wall clock jumped by `ms` milliseconds. Log time does not jump, and adjusts slowly. */
   | { readonly type: 'clockJumped'; readonly ms: number }
-  /**
-   * The machine's clock is `ms` milliseconds ahead of cluster time. The server uses cluster time.
-   */
+  /** The host's clock is `ms` milliseconds ahead of cluster time. The server uses cluster time. */
   | { readonly type: 'clockApart'; readonly ms: number }
   /**
    * An instance of a replicated machine failed, and is frozen until an operator or the application
@@ -77,7 +76,10 @@ export type LossReason =
   /** No quorum responded within an election timeout. */
   | 'noQuorum';
 
-/** Returns an `entriesForgotten` event if a follower's rejection lowered its match index. */
+/**
+ * Returns an `entriesForgotten` event if a follower rejected AppendEntries in a way that lowered
+ * its match index, which means that it lost entries it had acknowledged.
+ */
 export function detectLostEntries(
   event: ServerEvent,
   before: ServerSnapshot,

@@ -21,7 +21,10 @@ export interface Status {
   readonly snapshotIndex: number;
   /** Log time: the timestamp of the last applied entry, in ms since 1970; initially 0. */
   readonly logTimeMs: number;
-  /** How far the machine's clock is ahead of this server's time, in ms. Set only above a second. */
+  /**
+   * How far the host's clock is ahead of the time that this server uses, in ms. Present only if the
+   * difference exceeds one second.
+   */
   readonly clockAheadMs?: number;
   /** Number of open client sessions. */
   readonly sessions: number;
@@ -32,7 +35,7 @@ export interface Status {
   readonly members: readonly MemberStatus[];
   /** Index of the configuration entry that defines `members`. */
   readonly membersIndex: number;
-  /** Target members of the membership change in progress; empty if there is none. */
+  /** The members that the change in progress will result in; empty if there is no change. */
   readonly membersWanted: readonly ServerId[];
   /** Replication status of each follower, by id. Empty unless this server is the leader. */
   readonly followers: Readonly<Record<ServerId, FollowerStatus>>;
@@ -139,7 +142,10 @@ function followersOf(
   return Object.fromEntries(followers);
 }
 
-/** Returns the first timestamp after `index`. Entries before the log's first command have none. */
+/**
+ * Returns the timestamp of the first entry after `index` that has one. Entries that precede the
+ * log's first command have no timestamp.
+ */
 function stampAfter(log: Log, index: number): number | undefined {
   const oldest = log.entryAt(Math.max(index + 1, log.firstIndex)) ?? log.base;
   if (oldest.stampMs > 0) return oldest.stampMs;

@@ -19,7 +19,10 @@ export interface Stream<T> extends AsyncIterable<T> {
   subscribe(observer: Observer<T> | ((value: T) => void)): Subscription;
 }
 
-/** Values buffered for a slow `for await` loop before it fails with RAFT_SLOW_CONSUMER. */
+/**
+ * Maximum number of values buffered for a slow `for await` loop. Beyond that, the loop fails with
+ * RAFT_SLOW_CONSUMER.
+ */
 const bufferedValuesMax = 1_024;
 
 export function toStream<T>(source: Observable<T>): Stream<T> {
@@ -58,7 +61,8 @@ class ValueQueue<T> {
   #isEnded = false;
 
   /**
-   * Returns false on overflow. The loop then receives the buffered values, followed by an error.
+   * Adds a value, or returns false if the queue is full. After such an overflow, the loop receives
+   * the buffered values and then an error.
    */
   put(value: T): boolean {
     const reader = this.#readers.shift();

@@ -1,10 +1,13 @@
-/** A Map for short-lived entries. It periodically copies itself; `sequenceMap.ts` says why. */
+/**
+ * A Map for short-lived entries. It periodically replaces its storage with a copy, to avoid the
+ * garbage collection cost that `sequenceMap.ts` describes.
+ */
 
 const insertsPerCopyMin = 1_024;
 
 export class ChurnMap<K, V> {
   #map: Map<K, V>;
-  /** Insertions left until the next copy. */
+  /** Number of insertions left until the underlying Map is replaced with a fresh copy. */
   #insertsUntilCopy = insertsPerCopyMin;
 
   constructor(entries: ReadonlyMap<K, V> = new Map()) {

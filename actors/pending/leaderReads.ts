@@ -13,7 +13,7 @@ export interface LeaderReadsOptions {
   readonly stateMachine: BytesStateMachine;
   readonly clock: Clock;
   readonly isLeader: () => boolean;
-  /** Returns whether the proposal was appended. */
+  /** Proposes an entry, and returns whether it was appended to the log. */
   readonly propose: (entry: ProposedEntry, settle: SettleCallback) => boolean;
   /** Runs a timer's callback, and stops the server if it throws. */
   readonly runGuarded: (run: () => void) => void;
@@ -25,7 +25,7 @@ const tickWaitMaxMs = 2 ** 30;
 export class LeaderReads {
   readonly queue = new ReadQueue();
   readonly #options: LeaderReadsOptions;
-  /** The timer for the next tick, and its time on the monotonic clock. */
+  /** The timer that proposes the next `tick` entry, and its due time on the monotonic clock. */
   #tick: { readonly atMs: number; readonly cancel: Cancel } | undefined;
 
   constructor(options: LeaderReadsOptions) {
@@ -39,14 +39,17 @@ export class LeaderReads {
     else for (const read of ready) read(undefined);
   }
 
-  /** Schedules a tick for the state machine's next timer, so it fires even without new entries. */
+  /**
+   * Schedules a `tick` entry for when the state machine's next timer is due, so that the timer
+   * fires even if no other entries are appended.
+   */
   scheduleTick(): void {
     const { stateMachine, clock, isLeader, runGuarded: guarded, propose } = this.#options;
     const dueMs = stateMachine.dueMs?.();
     if (dueMs === undefined) return this.#cancelTick();
     const waitMs = Math.min(Math.max(dueMs - clock.wallMs(), 1), tickWaitMaxMs);
     const atMs = clock.monotonicMs() + waitMs;
-    // Keep an earlier timer, or a steady stream of entries would postpone the tick forever.
+    // Keep a timer that is due sooner. Otherwise steady traffic would postpone the tick forever.
     if (this.#tick !== undefined && this.#tick.atMs <= atMs) return;
     this.#cancelTick();
     const cancel = clock.schedule(waitMs, () => {

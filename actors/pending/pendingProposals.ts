@@ -45,7 +45,10 @@ export class PendingProposals {
     return this.#byIndex.all().flatMap(oldestFirst).length;
   }
 
-  /** Settles the proposals at an applied entry's index. Only the one in its term gets `outcome`. */
+  /**
+   * Settles the proposals that were made at an applied entry's index. Only the proposal from the
+   * entry's own term gets `outcome`; the others were not applied.
+   */
   onApplied({ index, term }: Entry, outcome: EntryOutcome): void {
     let pending = this.#byIndex.take(index);
     for (; pending !== undefined; pending = pending.earlier) {

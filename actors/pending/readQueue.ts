@@ -21,7 +21,10 @@ export class ReadQueue {
     this.#queued.push(read);
   }
 
-  /** Starts the next batch and returns its id, unless one is in flight or no reads are queued. */
+  /**
+   * Starts the next batch of reads and returns its id. Returns undefined if a batch is already in
+   * flight or no reads are queued.
+   */
   nextBatch(): number | undefined {
     if (this.#inFlight !== undefined || this.#queued.length === 0) return undefined;
     this.#inFlight = this.#queued;

@@ -10,7 +10,7 @@
 import { ChurnMap } from './churnMap.js';
 
 const slotsMin = 64;
-/** Once empty, a ring buffer with more slots than this is released. */
+/** A ring buffer with more slots than this is released as soon as it is empty. */
 const slotsKeptMax = 4_096;
 
 export class SequenceMap<T extends object> {

@@ -1,4 +1,7 @@
-/** Evaluates confirmed queries with backpressure, so results do not pile up for a slow reader. */
+/**
+ * Evaluates queries once the leader has confirmed their read index. Applies backpressure, so that
+ * results do not pile up for a slow client.
+ */
 
 import { errorMessageOf } from '../applying/applier.js';
 import type { ReadCallback } from '../pending/readQueue.js';
@@ -14,7 +17,10 @@ export interface QueryEvaluatorOptions {
   readonly encodeValue: (value: unknown) => Uint8Array;
 }
 
-/** Results larger than this are computed by the forwarding server instead of being sent to it. */
+/**
+ * The leader does not send back a result larger than this. The server that forwarded the request
+ * computes such a result from its own state.
+ */
 export const forwardedResultBytesMax = 64 * 1024;
 
 /** Backpressure: calls `run` when the client can accept a response. */
@@ -100,7 +106,7 @@ export function backpressureOf(request: Forwarded): Backpressure {
   return request.whenRoom === undefined ? (run) => run() : (run) => request.whenRoom!(run);
 }
 
-/** Returns the query with a size limit for its forwarded result. */
+/** Returns a copy of the query that limits the size of the result that the leader may send back. */
 export function withResultLimit({ kind, bytes }: ForwardRequest): ForwardRequest {
   const answerBytesMax = forwardedResultBytesMax;
   return { kind, sessionId: 0, sequence: 0, firstUnacknowledged: 0, bytes, answerBytesMax };
@@ -112,7 +118,7 @@ export interface ApplyWaitOptions {
   readonly deadlineMs: number;
 }
 
-/** Calls `done` once: when `index` is applied locally, or with the reason why it was not. */
+/** Calls `done` once `index` is applied locally, or else with the reason why the wait failed. */
 export function whenAppliedLocally(
   index: number,
   options: ApplyWaitOptions,

@@ -91,7 +91,7 @@ export class ForwardedResults {
     try {
       results.set(index, this.#encodeValue(outcome.value));
     } catch {
-      // The leader could not encode the result either, and reports the error.
+      // Ignore the error: the leader fails to encode the same result, and reports that.
     }
   }
 }
@@ -149,8 +149,8 @@ export class RequestHandler {
   }
 
   /**
-   * Serves a request. One that is addressed to another term is rejected, because serving it could
-   * reorder the sender's requests.
+   * Serves a forwarded request. Rejects it if it is addressed to the leader of another term,
+   * because serving it could reorder the sender's requests.
    */
   serve(forwarded: Forwarded): void {
     const { actor, queries } = this.#options;
@@ -160,8 +160,8 @@ export class RequestHandler {
         if (response.type === 'done' && response.isLeftOut)
           return queries.serveForwarded(forwarded);
         const trimmed = omitLargeResult(forwarded, response, forwardedResultBytesMax);
-        // The sender must apply the entry to get the result. Start an empty read, so that its
-        // confirmation round sends the commit index at once.
+        // The sender must apply the entry to get the result. Start an empty read, because its
+        // leadership confirmation tells the sender the new commit index at once.
         if (trimmed !== response) actor.read(() => {});
         forwarded.answer(trimmed);
       });
@@ -180,7 +180,7 @@ export class RequestHandler {
     request.whenGone(cancel);
   }
 
-  /** Responds with the membership as soon as its index differs from `knownIndex`. */
+  /** Responds with a membership report once the configuration's index differs from `knownIndex`. */
   #reportMembers(knownIndex: number, respond: Respond): Cancel {
     const { actor } = this.#options;
     const sendReport = (rejection?: string) => {
@@ -195,7 +195,10 @@ export class RequestHandler {
     return () => {};
   }
 
-  /** Responds as soon as the change has started. Callers follow its progress in the log. */
+  /**
+   * Starts a membership change, and responds as soon as it has started. Callers follow its further
+   * progress in the log.
+   */
   #changeMembers(bytes: Uint8Array, respond: Respond): void {
     const change = decodeChange(bytes);
     if (typeof change === 'string') return respond({ type: 'threw', message: change });
@@ -208,7 +211,8 @@ export class RequestHandler {
 
   #propose(requestedKind: EntryKind, request: Omit<ProposedEntry, 'kind'>, respond: Respond): void {
     const { sessionId, sequence, firstUnacknowledged, bytes } = request;
-    // The server picks the entry kind, since only the state machine knows if a command is newer.
+    // Pick the entry kind here, not in the client: only the state machine knows whether earlier
+    // releases would apply the command differently (`isNewer`).
     const isNewer =
       requestedKind === 'command' && this.#options.actor.stateMachine.isNewer?.(bytes) === true;
     const kind = isNewer ? 'newerCommand' : requestedKind;

@@ -99,8 +99,8 @@ export class Router {
   }
 
   /**
-   * Routes a request and calls `done` once. `whenRoom` is a backpressure hook, for which a query
-   * waits without a deadline.
+   * Routes a request and calls `done` once. `whenRoom` is a backpressure hook that signals when the
+   * client can accept a response. No deadline applies while a query waits for that signal.
    */
   request(
     payload: ForwardRequest,
@@ -115,7 +115,10 @@ export class Router {
     this.#pump();
   }
 
-  /** Fails unsent requests as `notDone`. Requests in flight end with their stream or the server. */
+  /**
+   * Fails unsent requests as `notDone`. Requests that were already sent are settled when their
+   * stream closes or the server stops.
+   */
   stop(): void {
     this.#isStopped = true;
     this.#cancelSweep?.();
@@ -155,8 +158,8 @@ export class Router {
   }
 
   /**
-   * Sends the queued requests if a leader is known and none are in flight on an old route. Returns
-   * true if it should be called again.
+   * Sends the queued requests, provided that a leader is known and no earlier requests are still in
+   * flight on an old route. Returns true if it should be called again.
    */
   #sendQueued(): boolean {
     if (this.#route?.isDraining && this.#route.inFlight.size === 0) this.#dropRoute(this.#route);
@@ -236,7 +239,9 @@ export class Router {
     if (route.isDraining && route.inFlight.size === 0) this.#pump();
   }
 
-  /** Produces a result locally, after the leader returned only its index. */
+  /**
+   * Produces a request's result from the local state, after the leader returned only a log index.
+   */
   #completeLocally(index: number, request: RoutedRequest): void {
     const { actor, clock } = this.#options;
     const { id: number, payload, done, deadlineMs } = request;
@@ -244,7 +249,9 @@ export class Router {
     else this.#results.respondWhenApplied(index, number, { actor, clock, deadlineMs }, done);
   }
 
-  /** Closes the route after a rejection, and schedules a retry ahead of all later requests. */
+  /**
+   * Handles a rejected request: closes its route, and schedules a retry ahead of later requests.
+   */
   #onRejected(route: Route, request: RoutedRequest, reason: string): void {
     request.lastRejection = reason;
     route.rejected.push(request);
@@ -281,7 +288,7 @@ export class Router {
     this.#pump();
   }
 
-  /** Returns the expired requests. They come first, since later requests have later deadlines. */
+  /** Returns the expired requests. They are at the front, since deadlines follow request order. */
   #expiredPrefix(requests: Iterable<RoutedRequest>): RoutedRequest[] {
     const expired: RoutedRequest[] = [];
     for (const request of requests) {

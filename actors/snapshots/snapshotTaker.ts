@@ -1,6 +1,6 @@
 /**
- * Takes a snapshot of the local state (§7): writes a frozen view, one frame per event-loop tick,
- * while entries continue to be applied.
+ * Takes a snapshot of the local state (§7). Writes a point-in-time view of the state, one frame per
+ * event-loop tick, while the server continues to apply entries.
  */
 import type { Snapshot } from '../../machines/context.js';
 import type { LogStore, SnapshotWriter } from '../store/logStore.js';
@@ -10,9 +10,9 @@ import { encodeSnapshot, type SnapshotContent } from './snapshotFormat.js';
 export interface SnapshotTakerOptions {
   readonly store: LogStore;
   readonly clock: Clock;
-  /** The snapshot is durable. `bytes` is its size. */
+  /** Called once the snapshot is durable. `bytes` is its size. */
   readonly taken: (snapshot: Snapshot, bytes: number) => void;
-  /** The snapshot could not be written. The previous one remains valid. */
+  /** Called if the snapshot could not be written. The previous snapshot remains valid. */
   readonly failed: (error: Error) => void;
 }
 

@@ -41,7 +41,7 @@ export interface GrowingFile {
    * on failure, the file is closed and its temporary name is removed.
    */
   commit(name: string, done: Done): void;
-  /** Closes and removes the file, best effort. The next store to open removes any leftover. */
+  /** Closes and removes the file, best effort. A leftover is removed when a store next opens. */
   abandon(done: () => void): void;
 }
 
@@ -57,7 +57,10 @@ export interface ReadableFile {
   close(done: () => void): void;
 }
 
-/** Returns whether a file's preallocation is far enough ahead that it can afford to slow down. */
+/**
+ * Returns whether a file's preallocation may be throttled, because enough of the file
+ * (`allocatedBytes`) is ready well before it is needed.
+ */
 export type HasTime = (allocatedBytes: number) => boolean;
 
 /**

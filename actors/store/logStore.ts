@@ -78,9 +78,11 @@ export interface Recovered {
 export interface Write {
   /** Writes are numbered consecutively from 1, and become durable in that order. */
   readonly number: number;
-  /** Persisted only if `isVote`. */
+  /** The current term. It is persisted only if `isVote` is true. */
   readonly currentTerm: number;
-  /** Persisted only if `isVote`. Undefined clears the previous vote. */
+  /**
+   * The vote in that term, persisted only if `isVote` is true. Undefined clears the stored vote.
+   */
   readonly votedFor: ServerId | undefined;
   /** Whether the term or the vote changed. If false, the stored term and vote are kept. */
   readonly isVote: boolean;
@@ -123,20 +125,20 @@ export interface StoreListener {
   /** The store has failed permanently, and the server must stop. A failed sync is not retried. */
   failed(error: Error): void;
   /**
-   * Free space: reports whether the disk has space for another segment. Without space, the store
-   * still accepts writes that fit the preallocated segment, so that term and vote stay writable;
-   * the server should hold back all other writes. Writes that do not fit wait in order until there
+   * Reports whether the disk has free space for another segment. If it has none, the store still
+   * accepts writes that fit in the preallocated segment, so that term and vote stay writable. The
+   * server should then hold back all other writes. Writes that do not fit wait in order until there
    * is space, or are dropped by `close`.
    */
   room(hasRoom: boolean): void;
 }
 
 /**
- * Durable storage for one server. Call `open`, then `found` if the store is empty, then write, then
- * `close`. Callbacks may be called synchronously.
+ * Durable storage for one server. Call `open` first, and then `found` (bootstrap) if the store is
+ * empty. After that, write to it, and finally call `close`. Callbacks may be called synchronously.
  *
- * The store treats the contents of entries and snapshots as opaque, and the caller owns the data
- * that it returns. Test an implementation with `logStoreContract` from `raftchart/testing`.
+ * The store treats the contents of entries and snapshots as opaque. Data that the store returns
+ * belongs to the caller. Test an implementation with `logStoreContract` from `raftchart/testing`.
  */
 export interface LogStore {
   /**
@@ -170,9 +172,10 @@ export interface LogStore {
    */
   committed?(index: number): void;
   /**
-   * Records that the membership has changed, so that releases without membership changes refuse to
-   * open the store instead of misreading its log. Becomes durable asynchronously. Called
-   * repeatedly; `Identity.membersChanged` reports the flag after `open`.
+   * Records that the membership has changed. Releases that do not support membership changes then
+   * refuse to open the store instead of misreading its log. The flag becomes durable
+   * asynchronously, and `Identity.membersChanged` reports it after `open`. The server calls this
+   * repeatedly.
    */
   membersChanged?(): void;
   /**

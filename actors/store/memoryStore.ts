@@ -155,9 +155,7 @@ class MemoryStore implements LogStore {
     for (const entry of entries) this.#entries.push(entry);
   }
 
-  /**
-   * Resets the log if it does not contain the newest snapshot's last entry (Figure 13, 6 and 7).
-   */
+  /** Resets the log if it lacks the newest snapshot's last entry (Figure 13, steps 6 and 7). */
   #reconcileWithSnapshot(): void {
     const { newest } = this.#snapshots;
     if (newest === undefined) return;

@@ -10,10 +10,13 @@ import * as fs from 'node:fs';
 const blockBytes = 4096;
 /** Maximum size of the cached part of the file (the window). Larger writes use buffered I/O. */
 const windowBytesMax = 1024 * 1024;
-/** Minimum read size when the window moves to a region with unknown content. */
+/** Minimum number of bytes to read when the cached window moves to an unknown part of the file. */
 const readAheadBytes = 256 * 1024;
 
-/** The `statfs` types of ext4 and XFS. On others, direct I/O is slower or behaves differently. */
+/**
+ * The `statfs` types of ext4 and XFS. On other file systems, direct I/O is slower or behaves
+ * differently.
+ */
 const supportedFileSystems = new Set([0xef53, 0x58465342]);
 
 /** A resizable ArrayBuffer is page-aligned, and its pages are allocated on first use. */
@@ -68,7 +71,10 @@ export class DirectWrites {
     this.#blankFrom = isBlank ? 0 : size;
   }
 
-  /** Writes durably and calls `done`, or else calls `fallback`, which must do the whole write. */
+  /**
+   * Writes `bytes` durably and calls `done`. If direct I/O cannot be used, calls `fallback`
+   * instead, which must perform the whole write.
+   */
   write(offset: number, bytes: Uint8Array, done: fs.NoParamCallback, fallback: () => void): void {
     const start = offset - (offset % blockBytes);
     const end = Math.ceil((offset + bytes.length) / blockBytes) * blockBytes;
@@ -104,7 +110,10 @@ export class DirectWrites {
     fs.close(this.#descriptor, () => done());
   }
 
-  /** Moves the window over the blocks from `start` to `end`, and reports whether it succeeded. */
+  /**
+   * Moves the cached window to cover the blocks from `start` to `end`, and reports whether that
+   * succeeded.
+   */
   #moveWindow(
     start: number,
     end: number,

@@ -26,7 +26,7 @@ import { isThreadPoolBusy, trackWrite } from './nodeThreadPool.js';
 const noBytes = new Uint8Array(0);
 /** File mode: readable and writable by the owner only. */
 const ownerOnlyMode = 0o600;
-/** Placeholder results that accompany an error. */
+/** Placeholder results, passed to a callback together with an error. */
 const noFile = undefined as unknown as DiskFile;
 const noGrowingFile = undefined as unknown as GrowingFile;
 const noRelease: Release = (done) => done();

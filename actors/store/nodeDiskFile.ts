@@ -21,8 +21,8 @@ import { nodeDiskError } from './nodeDiskError.js';
 import { trackWrite } from './nodeThreadPool.js';
 
 /**
- * Whether to use O_DSYNC. Outside Linux it does not flush the drive's own cache, whereas Node's
- * fdatasync does.
+ * Whether to use O_DSYNC. It is used only on Linux: on other systems it does not flush the drive's
+ * own cache, whereas Node's fdatasync does.
  */
 const writesThrough = process.platform === 'linux';
 /** Flags for opening the descriptor of a {@link NodeDiskFile}. */
@@ -82,7 +82,7 @@ export function writeAll(
 }
 
 const noBytes = new Uint8Array(0);
-/** A single `fs.read` is limited to less than 2 GiB. */
+/** Maximum size of one read, because a single `fs.read` is limited to less than 2 GiB. */
 const readBytesMax = 1024 ** 3;
 const noReadableFile = undefined as unknown as ReadableFile;
 

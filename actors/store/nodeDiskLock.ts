@@ -21,7 +21,7 @@ import { createLockSocket } from './nodeLockSocket.js';
 
 export const lockFileName = 'lock';
 
-/** Placeholder result that accompanies an error. */
+/** Placeholder result, passed to a callback together with an error. */
 const noRelease: Release = (done) => done();
 
 /** `hasLockSocket` is false if processes in other containers cannot see the lock. */
@@ -51,7 +51,10 @@ function lockByAbstractSocket(path: string, done: LockCallback): void {
   });
 }
 
-/** Adds the lock that other network namespaces can see. `release` frees the abstract socket. */
+/**
+ * Also creates the lock socket in the folder, which other network namespaces can see. `release`
+ * frees the abstract socket, which is already held.
+ */
 function addLockSocket(path: string, release: Release, done: LockCallback): void {
   createLockSocket(path).then(
     (removeSocket) => {
@@ -68,7 +71,10 @@ function addLockSocket(path: string, release: Release, done: LockCallback): void
   );
 }
 
-/** Folders that this process has locked by PID file. Elsewhere, a file with its PID is stale. */
+/**
+ * The folders that this process has locked with a PID file. In any other folder, a lock file with
+ * this process's PID is stale.
+ */
 const lockedFolders = new Set<string>();
 
 /** Locks a folder with a PID file. Portable; used on systems without abstract sockets. */
@@ -133,7 +139,10 @@ function readOwnerPid(file: string): number {
   }
 }
 
-/** This process's own PID counts as dead: an earlier process with that PID left the lock file. */
+/**
+ * Whether the process that wrote a lock file is still running. This process's own PID counts as
+ * dead, because the file must have been left by an earlier process with the same PID.
+ */
 function isAlive(pid: number): boolean {
   if (pid <= 0 || pid === process.pid) return false;
   try {

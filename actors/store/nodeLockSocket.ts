@@ -11,7 +11,10 @@ import * as fs from 'node:fs/promises';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 
-/** State of another lock socket: its owner holds the lock, is contending for it, or is gone. */
+/**
+ * State of another process's lock socket. Its owner holds the lock (`held`), is trying to acquire
+ * it (`wanted`), or is gone (`silent`).
+ */
 type SocketState = 'held' | 'wanted' | 'silent';
 
 /** Removes the lock socket, which releases the lock. */
@@ -19,7 +22,10 @@ export type RemoveLockSocket = () => Promise<void>;
 
 const socketPrefix = 'lock.';
 const isLockSocket = (name: string): boolean => /^lock\.[0-9a-f]{16}$/.test(name);
-/** Probe timeout, in ms. A paused process accepts connections but never responds. */
+/**
+ * Timeout for probing another lock socket, in ms. It is needed because a paused process accepts
+ * connections but never responds.
+ */
 const probeTimeoutMs = 2_000;
 const retryIntervalMs = 20;
 

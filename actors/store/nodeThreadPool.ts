@@ -27,7 +27,7 @@ export function trackWrite<Result>(done: (result: Result) => void): (result: Res
   };
 }
 
-/** Whether work other than the logs' writes occupies the thread pool. */
+/** Whether the thread pool is occupied by work other than log writes. */
 export function isThreadPoolBusy(): boolean {
   return probe === 'waiting' && pendingWrites < threadCount;
 }

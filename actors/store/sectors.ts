@@ -1,6 +1,6 @@
 /** Sector arithmetic. A disk writes a sector atomically, and unwritten sectors read as zeros. */
 
-/** The assumed sector size. The assumptions also hold on disks with larger sectors. */
+/** The assumed sector size. Code that relies on it is also correct on disks with larger sectors. */
 export const sectorBytes = 512;
 
 /** Returns the end offset of the sector that contains the byte at `offset`. */
@@ -9,8 +9,8 @@ export function sectorEnd(offset: number): number {
 }
 
 /**
- * Counts the sectors whose part of `bytes[start..end)` is all zero. `offset` is the file offset of
- * `bytes[start]`.
+ * Counts the sectors that `bytes[start..end)` overlaps and in which that range holds only zeros.
+ * `offset` is the file offset of `bytes[start]`.
  */
 export function countZeroSectors(
   bytes: Uint8Array,
@@ -39,7 +39,10 @@ export function isZero(bytes: Uint8Array, start: number, end: number): boolean {
 }
 
 const wordBytes = Int32Array.BYTES_PER_ELEMENT;
-/** Bytes checked one by one before the word-wise scan; most nonzero data shows up within them. */
+/**
+ * Number of leading bytes that are checked one at a time before scanning whole words. Most nonzero
+ * data is detected within them.
+ */
 const bytewiseScanBytes = 16;
 
 /**

@@ -12,8 +12,8 @@ import type { AppendEntriesRequest } from '../../machines/messages.js';
 import { jumpMinMs, type SteadyClock } from './steadyClock.js';
 
 /**
- * Maximum assumed delivery delay of an entry, in ms. The clock is not set back if it is ahead of
- * the entry's timestamp by less than this.
+ * The longest that an entry is assumed to take to arrive, in ms. If this server's clock is ahead of
+ * an entry's timestamp by less than this, the clock is not set back.
  */
 const entryDelayMsMax = 60_000;
 /** Maximum assumed age of the time that a peer sends in its handshake, in ms. */
@@ -29,8 +29,8 @@ export class ClusterTime {
   #isSkewed = false;
 
   /**
-   * `lastStampMs` returns the timestamp of the last log entry. `onSkew` is called when the
-   * machine's clock starts to differ widely from cluster time, with how far ahead it is.
+   * `lastStampMs` returns the timestamp of the last log entry. `onSkew` is called when the host's
+   * clock starts to differ widely from cluster time. Its argument is how far that clock is ahead.
    */
   constructor(clock: SteadyClock, lastStampMs: () => number, onSkew: (aheadMs: number) => void) {
     this.#clock = clock;

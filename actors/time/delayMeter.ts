@@ -14,11 +14,11 @@ export interface MeasuredDelays {
   readonly crowdMs: number;
 }
 
-/** Delays below this count as zero, in ms; any disk and any process has them occasionally. */
+/** Delays below this many ms count as zero, since every disk and process has them occasionally. */
 const negligibleMs = 10;
-/** A new peak counts in full at once, and then decays by this fraction with each sample. */
+/** Fraction by which a recorded peak delay decays per sample. A new peak takes effect at once. */
 const decayRate = 1 / 8;
-/** Longer pauses count as this long, in ms: one long pause does not predict another. */
+/** Cap on a measured pause, in ms. It exists because one long pause does not predict another. */
 const pauseMsMax = 400;
 /** Runnable tasks per processor that are normal when servers and clients share a machine. */
 const normalCpuLoad = 3;

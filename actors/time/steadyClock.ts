@@ -7,11 +7,17 @@ import type { Clock } from './clock.js';
 
 /** A difference from the wall clock of up to this many ms (as from NTP) is adopted at once. */
 const stepMsMax = 20;
-/** A difference above this size is reported as a jump; in ms. */
+/** A difference from the wall clock of more than this many ms is reported as a jump. */
 export const jumpMinMs = 1_000;
-/** Rate at which larger differences are corrected: a 30-minute difference takes ten hours. */
+/**
+ * Rate at which this clock catches up with the wall clock when they differ by more than
+ * `stepMsMax`. At this rate, correcting a 30-minute difference takes ten hours.
+ */
 const slewRate = 0.05;
-/** At most this much of the time between two readings counts towards the correction, in ms. */
+/**
+ * Each reading corrects the clock in proportion to the time since the previous reading. That time
+ * is capped at this many ms.
+ */
 const slewIntervalMsMax = 1_000;
 
 export interface SteadyClock extends Clock {

@@ -28,11 +28,11 @@ const stallMsMin = 50;
 
 export interface TimersListener {
   fire(timer: TimerName): void;
-  /** The heartbeat is late by more than half its period, and its timer has not fired yet. */
+  /** Called when a heartbeat is over half a period late and its timer has still not fired. */
   overdue(): void;
-  /** Called on every wake-up, with its lateness in ms. */
+  /** Called whenever a timer wakes up, with how late it is, in ms. */
   woke(lateMs: number): void;
-  /** A timer was late by `ms`, which indicates that the process stalled. */
+  /** Called when a timer was so late (by `ms`) that the process must have stalled. */
   late(ms: number): void;
 }
 
@@ -69,8 +69,9 @@ export class Timers {
   }
 
   /**
-   * Calls `overdue` and returns true if a heartbeat is overdue, at most once per heartbeat period.
-   * Call this before long work: the event loop runs timers only after all pending I/O.
+   * If a heartbeat is overdue, calls the listener's `overdue` and returns true. Does so at most
+   * once per heartbeat period. Call this before long work, because the event loop runs timers only
+   * after all pending I/O.
    */
   checkOverdue(nowMs: number): boolean {
     const { deadlineMs, periodMs } = this.#timers.heartbeat;

@@ -8,7 +8,7 @@ export interface Address {
 
 /**
  * Parses `host:port`. Returns undefined if the text is invalid. The host is not validated, because
- * a log may hold any; {@link validateAddress} checks new addresses.
+ * an existing log may contain any host name. New addresses are checked by {@link validateAddress}.
  */
 export function parseAddress(text: string): Address | undefined {
   const match = /^\s*(?:\[([^\]]+)\]|([^:[\]\s]+)):(\d{1,5})\s*$/.exec(text);
@@ -38,7 +38,7 @@ function validateHost(host: string): string | undefined {
   }
   if (!/^\d*(?:\.\d*)+$/u.test(host))
     return /[,;=/@"']/u.test(host) ? `${host} is not a host name` : undefined;
-  // The resolver also accepts short and octal forms such as 127.1, and so does the URL parser.
+  // Accept short and octal IPv4 forms such as 127.1, as the resolver and the URL parser do.
   if (URL.canParse(`http://${host}`) && !host.endsWith('.')) return undefined;
   return `${host} is not an IPv4 address, which has four numbers from 0 to 255`;
 }

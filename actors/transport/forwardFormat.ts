@@ -62,15 +62,16 @@ export function encodeForwardRequest(
   writer.u53(request.sessionId);
   // Queries have no session, so the sequence field carries `answerBytesMax`.
   writer.u53(request.kind === 'query' ? (request.answerBytesMax ?? 0) : request.sequence);
-  // Without a session this field announces the payload length, so the receiver can preallocate.
+  // A request without a session does not need `firstUnacknowledged`. That field then carries the
+  // payload length, so that the receiver can preallocate.
   const announcesLength = !includesPayload && request.sessionId === 0;
   writer.u53(announcesLength ? request.bytes.length : request.firstUnacknowledged);
   if (includesPayload) writer.bytes(request.bytes);
 }
 
 /**
- * Whether the request may stay pending for long. A view of such a request would keep its whole
- * socket buffer alive.
+ * Whether the encoded request may stay pending for a long time. Keeping a view of such a request,
+ * rather than a copy, would keep its whole socket buffer alive.
  */
 export function isLongLivedRequest(body: Uint8Array): boolean {
   return body[1] === requestCodes.watch || body[1] === requestCodes.members;

@@ -25,7 +25,7 @@ export interface Batch {
   readonly writer: ByteWriter;
   /** Number of records in the batch. */
   recordCount: number;
-  /** Number of the last write that this batch completes; 0 if it completes none. */
+  /** Number of the last write whose final record is in this batch; 0 if there is no such write. */
   lastWriteNumber: number;
   /** Highest index of an entry or a log reset in the batch; 0 if there is none. */
   indexMax: number;
@@ -58,7 +58,9 @@ function emptyBatch(): Batch {
 
 export class WalBatches {
   readonly #group: number;
-  /** A batch's size limit includes its checkpoint; its record limit does not. */
+  /**
+   * Maximum size of a batch, including its checkpoint. `#recordsMax` does not count that record.
+   */
   readonly #bytesMax: number;
   readonly #recordsMax: number;
   /** Log state after all records, including the queued ones. */
@@ -66,11 +68,16 @@ export class WalBatches {
   /** The commit index last reported by the server. */
   #commitIndex = 0;
   #checkpointBytes = 0;
-  /** Never empty. Records are added to the last batch; the earlier ones are full. */
+  /**
+   * The queued batches; never empty. Records go into the last one, as the earlier ones are full.
+   */
   #queue: Batch[] = [emptyBatch()];
   #recycled: Batch | undefined;
 
-  /** Each batch fits in a segment with its checkpoint, unless a single record is too large. */
+  /**
+   * Sizes batches so that each fits in a segment together with a checkpoint. The only exception is
+   * a batch with a single record that is too large.
+   */
   constructor({ segmentBytes, segmentRecordsMax }: WalLimits, group = 0) {
     this.#group = group;
     this.#bytesMax = segmentBytes - segmentHeaderBytes;

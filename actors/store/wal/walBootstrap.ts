@@ -44,7 +44,7 @@ export interface BootstrappedLog {
   readonly state: Checkpoint;
 }
 
-/** No limits apply, because the bootstrap data is always one batch, whatever its size. */
+/** Limits that never split a batch: the bootstrap data must be one batch, whatever its size. */
 const noLimits: WalLimits = {
   segmentBytes: Number.POSITIVE_INFINITY,
   segmentRecordsMax: Number.POSITIVE_INFINITY,

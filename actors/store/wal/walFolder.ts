@@ -120,7 +120,8 @@ function parseFolder(
 export function recoveredFrom({ identity, log, newestSnapshot: newest }: WalFolder): Recovered {
   const { replay, reconciled } = log;
   const { base, entries } = reconciled;
-  // A snapshot can become durable before its term does. If so, no vote was sent in that term.
+  // A snapshot can become durable before its term has been persisted. In that case, this server has
+  // sent no vote in that term.
   const isSnapshotTermNewer = newest !== undefined && newest.term > replay.currentTerm;
   return {
     identity,
@@ -178,7 +179,10 @@ function repairLog(disk: Disk, folder: WalFolder, done: RepairCallback): void {
   });
 }
 
-/** Opens the spare segment and zeroes any torn batch in it, or removes it if it has no header. */
+/**
+ * Opens the spare segment and zeroes any torn batch in it. Removes the segment instead if it has no
+ * header.
+ */
 function repairSpare(disk: Disk, folder: WalFolder, done: Done<Segment | undefined>): void {
   const { spare, tornRange } = folder.log;
   if (spare === undefined) return done(undefined, undefined);

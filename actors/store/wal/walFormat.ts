@@ -32,7 +32,10 @@ export const batchHeaderBytes = 40;
 export const idBytesMax = 200;
 
 const segmentMagic = new TextEncoder().encode('raftwal\n');
-/** The first byte on disk, C1, never occurs in UTF-8, so `findBatch` has few false matches. */
+/**
+ * Marks the start of a batch. Its first byte on disk, 0xC1, never occurs in UTF-8, so `findBatch`
+ * gets few false matches.
+ */
 const batchMagic = 0x5e_7a_b7_c1;
 const batchMagicFirstByte = batchMagic & 0xff;
 const segmentCrcOffset = segmentHeaderBytes - 4;
@@ -111,7 +114,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
 
 /**
  * Decodes a segment header. Returns undefined if it is missing or damaged. Throws {@link
- * FormatTooNew}.
+ * FormatTooNew} if its format version is newer than this release can read.
  */
 export function decodeSegmentHeader(file: string, bytes: Uint8Array): SegmentHeader | undefined {
   if (bytes.length < segmentHeaderBytes) return undefined;

@@ -19,7 +19,7 @@ const formatVersions = { first: 1, membersChanged: 2 } as const;
 export const identityRemedy =
   'Restore the file from a backup of this folder, or ' + replaceServerRemedy;
 
-/** Encodes the file. Older releases ignore the `founding` field. */
+/** Encodes the identity file. Older releases ignore `founding`, the bootstrap fingerprint. */
 export function encodeIdentity(identity: Identity): Uint8Array {
   const { clusterId, serverId, storeId, founding, membersChanged } = identity;
   const formatVersion = formatVersions[membersChanged === true ? 'membersChanged' : 'first'];
@@ -64,7 +64,10 @@ export class IdentityFile {
     this.#fail = fail;
   }
 
-  /** See `LogStore.membersChanged`. If the disk is full, the next call retries. */
+  /**
+   * Sets the `membersChanged` flag in the file; see `LogStore.membersChanged`. If the disk is full,
+   * the next call tries again.
+   */
   membersChanged(): void {
     if (this.#isWriting || this.#identity.membersChanged === true) return;
     this.#isWriting = true;

@@ -96,7 +96,7 @@ export class WalLog {
     });
   }
 
-  /** Whether a batch is waiting for free space. No batch write is in flight then. */
+  /** Whether a batch is waiting for free space. While it waits, no batch write is in flight. */
   get isWaitingForSpace(): boolean {
     return this.#retryWrite !== undefined;
   }

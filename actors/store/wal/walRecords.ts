@@ -43,8 +43,9 @@ export interface Checkpoint {
 }
 
 /**
- * An invalid server id, under which the commit index is stored in a `knownStore` record. The first
- * release can thus still read the log, and ignores the record.
+ * The pseudo server id under which the commit index is stored in a `knownStore` record. Reusing
+ * that record kind lets the first release still read the log. It ignores the record, since no real
+ * server has this id.
  */
 export const commitIndexId = '';
 /** Size of a commit index record; also an upper bound for its size inside a checkpoint. */

@@ -60,7 +60,7 @@ export interface UsedSegment {
 export interface RecoveredLog {
   readonly replay: WalReplay;
   readonly reconciled: ReconciledLog;
-  /** Oldest first. The last segment contains the last batch. */
+  /** The segments that contain batches, oldest first. The last one contains the last batch. */
   readonly usedSegments: readonly UsedSegment[];
   readonly lastBatch: BatchEnd;
   /** Start offset of the last batch. */
@@ -136,7 +136,10 @@ class Recovery {
     };
   }
 
-  /** Segments are consecutive, and each is created only after its predecessor has a batch. */
+  /**
+   * Checks that segment numbers are consecutive, and that the previous segment has a batch. A
+   * segment is created only after its predecessor has one.
+   */
   #checkSegmentOrder(segment: SegmentImage, position: number): void {
     const expected = this.#firstSegment + position;
     if (segment.number !== expected) this.#throwDamaged(expected, 0, 'the file is missing');
@@ -148,7 +151,10 @@ class Recovery {
       );
   }
 
-  /** Throws unless the snapshot covers all entries missing from the start of the log. */
+  /**
+   * Reconciles the replayed log with the snapshot. Throws if entries are missing from the start of
+   * the log and the snapshot does not cover them.
+   */
   #reconcile(snapshot: LogBase | undefined): ReconciledLog {
     const replay = this.#replay;
     const reconciled = reconcileWithSnapshot(replay, snapshot);

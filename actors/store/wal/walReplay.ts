@@ -24,13 +24,16 @@ export class WalReplay {
   /** Number of records since the last {@link takeSegmentStats}. */
   #recordCount = 0;
   #indexMax = 0;
-  /** The last entry according to the initial checkpoint. Entries up to it may be missing. */
+  /**
+   * The last log entry, as recorded in the first checkpoint. Entries up to it may be missing,
+   * because their segments were deleted.
+   */
   #checkpointEntry = { index: 0, term: 0 };
   /** The group number that every record must have. */
   readonly group: number;
   #isInitialized = false;
 
-  /** `isComplete` states that no segment was deleted. Otherwise a checkpoint must come first. */
+  /** `isComplete` states that no segment was deleted. If false, a checkpoint must be read first. */
   constructor(isComplete = true, group = 0) {
     this.group = group;
     if (isComplete) {
@@ -65,7 +68,10 @@ export class WalReplay {
     return this.entries[index - this.baseIndex - 1]?.term;
   }
 
-  /** Returns the record count (excluding checkpoints) and the highest index since the last call. */
+  /**
+   * Returns the number of records (excluding checkpoints) and the highest log index that were
+   * replayed since the previous call.
+   */
   takeSegmentStats(): { readonly recordCount: number; readonly indexMax: number } {
     const stats = { recordCount: this.#recordCount, indexMax: this.#indexMax };
     this.#recordCount = 0;

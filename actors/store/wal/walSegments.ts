@@ -27,7 +27,10 @@ export interface Segment {
 
 /** Notifications from the segments to the store. */
 export interface SegmentListener {
-  /** Reports whether a spare segment fits on disk. `wasRequested` is true after `checkSpace`. */
+  /**
+   * Reports whether a spare segment fits on disk. `wasRequested` is true if the report answers a
+   * call to `checkSpace`.
+   */
   spaceChecked(hasSpace: boolean, wasRequested: boolean): void;
   /** Creating the spare failed for a reason other than lack of space. */
   failed(error: Error): void;
@@ -47,8 +50,8 @@ export interface WalSegmentsOptions {
 type SegmentCallback = (error: Error | undefined, segment: Segment | undefined) => void;
 
 /**
- * Preallocation of the spare is throttled only while its allocated size exceeds the current
- * segment's write offset by this factor.
+ * Preallocation of the spare segment may be throttled only while its allocated size is more than
+ * this many times the current segment's write offset.
  */
 const spareLeadFactor = 1.5;
 
@@ -62,7 +65,7 @@ export class WalSegments {
   #hasDurableBatch = true;
   #isCreatingSpare = false;
   /**
-   * Whether an operation is waiting for the spare, in which case preallocation is not throttled.
+   * Whether an operation is waiting for the spare segment. If so, preallocation is not throttled.
    */
   #isSpareAwaited = false;
   /** Whether creating the spare failed for lack of space. Only `retry` makes another attempt. */
@@ -112,8 +115,9 @@ export class WalSegments {
   }
 
   /**
-   * Starts creating the spare, unless one exists or the disk is known to be full. Waits until the
-   * current segment has a durable batch: recovery assumes that it has one whenever a spare exists.
+   * Starts creating the spare segment, unless one exists or the disk is known to be full. Does not
+   * start before the current segment has a durable batch, because recovery assumes that the segment
+   * before a spare has one.
    */
   prepareSpare(): void {
     if (
@@ -142,7 +146,10 @@ export class WalSegments {
     this.prepareSpare();
   }
 
-  /** Allows throttling while preallocation is well ahead and nothing is blocked on the spare. */
+  /**
+   * Whether preallocation of the spare segment may be throttled: nothing is waiting for the spare,
+   * and its allocation is well ahead of the writes to the current segment.
+   */
   readonly #mayThrottle: HasTime = (allocatedBytes) =>
     !this.#isSpareAwaited && allocatedBytes > spareLeadFactor * this.#current.offset;
 
@@ -160,7 +167,10 @@ export class WalSegments {
     this.prepareSpare();
   }
 
-  /** Returns the oldest segment if no index ever written to it exceeds `index`. */
+  /**
+   * Returns the oldest segment, provided that every log index ever written to it is at most
+   * `index`. Otherwise returns undefined.
+   */
   oldestCoveredBy(index: number): UsedSegment | undefined {
     const [oldest] = this.#fullSegments;
     // Older segments are obsolete only once the current segment's checkpoint is durable.

@@ -47,7 +47,10 @@ class WalStore implements LogStore {
   #releaseLock: Release | undefined;
   /** Undefined until the folder is opened or bootstrapped, and after `close`. */
   #log: WalLog | undefined;
-  /** Whether `open` found the folder empty. Only then is a bootstrap sure to destroy no data. */
+  /**
+   * Whether `open` found the folder empty. Only an empty folder can be bootstrapped without the
+   * risk of destroying data.
+   */
   #isEmpty = false;
   #batches: WalBatches;
   /** Whether `open`, `found` (bootstrap), a batch write or `close` is in flight. */
@@ -134,7 +137,7 @@ class WalStore implements LogStore {
     this.#enqueue(() => {
       const batches = this.#batches;
       const { base, entries } = write;
-      // An empty write becomes a vote record, so that it is reported as durable in order.
+      // Store an empty write as a vote record, so that it is reported as durable in its turn.
       if (write.isVote || (base === undefined && entries.length === 0))
         batches.addVote(write.currentTerm, write.votedFor);
       if (base !== undefined) batches.addBase(base);
@@ -219,7 +222,8 @@ class WalStore implements LogStore {
       snapshots,
     );
     const recovered = recoveredFrom(folder);
-    // If the snapshot supersedes the term or the log on disk, queue those corrections first.
+    // If the snapshot is newer than the term or the log on disk, first queue the records that bring
+    // them up to date.
     if (recovered.currentTerm !== currentTerm)
       this.#batches.addVote(recovered.currentTerm, undefined);
     if (reconciled.needsReset) this.#batches.addBase(reconciled.base);
@@ -273,7 +277,10 @@ class WalStore implements LogStore {
     this.#advance();
   }
 
-  /** Starts the next disk operations before notifying the listener, to keep the disk busy. */
+  /**
+   * Starts the next disk operations, and then reports the durable writes to the listener. This
+   * order keeps the disk busy.
+   */
   #advance(): void {
     if (!this.#isClosed) this.#log?.segments.prepareSpare();
     this.#writeNextBatch();
@@ -290,7 +297,7 @@ class WalStore implements LogStore {
     this.#hasSpace = hasSpace;
     if (shouldReport && this.#failure === undefined && !this.#isClosed)
       this.#listener?.room(hasSpace);
-    // On a full disk the record limit is lifted, so a waiting batch may fit now.
+    // A full disk lifts the limit on records per segment, so a waiting batch may fit now.
     this.#advance();
   }
 
