@@ -54,7 +54,10 @@ export function subscribeToTransport(options: TransportInputOptions): readonly S
   ];
 }
 
-/** Vote requests are deferred by a tick, so that a heartbeat on another socket is seen first. */
+/**
+ * Whether the message is a vote request. Those are deferred by a tick, so that a heartbeat that has
+ * arrived on another socket is handled first.
+ */
 function isVoteRequest({ type }: Message): boolean {
   return type === 'PreVoteRequest' || type === 'RequestVoteRequest';
 }

@@ -37,12 +37,12 @@ export const newerCommandLevel = 2;
  */
 export const creationTrackingLevel = 4;
 
-/** Fields that this release sends in every hello and reply. */
+/** The recovery epoch and feature level that this release sends in every hello and reply. */
 export const releaseFields = { recoveryEpoch: 0, featureLevel: creationTrackingLevel } as const;
 
 const addressRemedy = 'check the addresses of the servers';
 
-/** The dialer's side of a handshake. */
+/** The steps of a handshake, as performed by the side that opens the connection (the dialer). */
 export interface DialerHandshake {
   /** Returns the first frame to send. */
   hello(): Hello;
@@ -57,7 +57,7 @@ export interface DialerHandshake {
 /** Decides whether a client without a client certificate is admitted with this token. */
 export type ClientTokenCheck = (token: string, isLocal?: boolean) => boolean;
 
-/** One server's side of all its handshakes. Records the store id of each peer. */
+/** Performs all handshakes of one server, incoming and outgoing. Records each peer's store id. */
 export class Handshake {
   readonly knownServers: KnownServers;
   readonly #options: TransportOptions;
@@ -65,7 +65,8 @@ export class Handshake {
   readonly #isClientAllowed: ClientTokenCheck;
 
   /**
-   * `notify` receives a notice for a newly seen store, a peer's time, and this server's removal.
+   * `notify` is called when a peer's store id is first seen, when a peer sends its time, and when a
+   * peer reports that this server was removed.
    */
   constructor(
     options: TransportOptions,
@@ -106,7 +107,8 @@ export class Handshake {
         ? this.#validateClient(hello, peerIdentity)
         : this.#validateCluster(hello, peerIdentity));
     if (rejection !== undefined) return { type: 'refused', reason: rejection };
-    // This reply stops the peer permanently, so send it only after the cluster checks have passed.
+    // A `removed` reply makes the peer stop permanently, so send it only after checking that the
+    // peer belongs to this cluster.
     if (!isClient && this.knownServers.isRetired(hello.serverId))
       return { type: 'refused', reason: removalMessage(hello.serverId), cause: 'removed' };
     const isPeer = !isClient && !this.#isOwnProbe(hello);
@@ -132,12 +134,14 @@ export class Handshake {
   }
 
   /**
-   * Like `dialerHandshake`, for a server to be added. `onReply` receives its store id and level.
+   * Like `dialerHandshake`, but with a server that is about to be added to the cluster. `onReply`
+   * receives that server's store id and feature level.
    */
   joinHandshake(receiverId: ServerId, onReply: (joiningServer: Newcomer) => void): DialerHandshake {
     return {
       ...this.dialerHandshake('forward', receiverId),
-      // Omit the address, or the joining server would dial back before it is a member.
+      // Omit this server's address. Otherwise the joining server would dial it before becoming a
+      // member.
       hello: () => ({ ...this.hello('forward', receiverId), address: '' }),
       validateReply: (reply) => {
         const reason = validateResponder(reply, receiverId);
@@ -175,8 +179,8 @@ export class Handshake {
   }
 
   /**
-   * Authenticates a client. The rejection of an unauthenticated client reveals no names. Servers of
-   * this cluster are admitted too, since they act as clients of other groups.
+   * Authenticates a client. If that fails, the rejection reason reveals no names. Servers of this
+   * cluster are admitted as clients too, since they send requests to other groups.
    */
   #validateClient(hello: Hello, peerIdentity: PeerIdentity): string | undefined {
     const isServer = isCertified(peerIdentity.names ?? new Set(), this.#options.clusterId, '');
@@ -225,8 +229,9 @@ export class Handshake {
   }
 
   /**
-   * Rejects a peer from a separate bootstrap. The two logs start alike and then diverge, so the
-   * longer one would overwrite committed entries of the other. Both sides produce the same message.
+   * Rejects a peer whose cluster was bootstrapped separately. The two logs start alike and then
+   * diverge, so the longer one would overwrite committed entries of the other. Both servers report
+   * the same error message.
    */
   #validateBootstrap(hello: Hello): string | undefined {
     const { serverId } = this.#options;
@@ -259,7 +264,10 @@ function validateResponder(reply: HandshakeReply, receiverId: ServerId): string 
   return `the server at its address is ${quoted(reply.serverId)}; ${addressRemedy}`;
 }
 
-/** Checks that the reply accepts with a supported version. Returns a rejection reason, if any. */
+/**
+ * Checks that the reply is an acceptance and names a supported wire version. Returns a rejection
+ * reason, if any.
+ */
 export function validateAcceptance(reply: HandshakeReply): string | undefined {
   if (reply.type === 'refused') return `${peerRejectionPrefix}${oneLine(reply.reason)}`;
   if (reply.version >= wireVersions.lowest && reply.version <= wireVersions.highest)

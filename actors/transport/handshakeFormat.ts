@@ -24,7 +24,7 @@ export interface Hello {
   readonly highestVersion: number;
   readonly kind: ConnectionKind;
   readonly clusterId: string;
-  /** Empty for a client, as is `storeId`. */
+  /** The dialer's server id. If the dialer is a client, this and `storeId` are empty. */
   readonly serverId: ServerId;
   readonly storeId: string;
   /** The server that the dialer expects to reach. Empty for a client, which accepts any server. */
@@ -36,13 +36,13 @@ export interface Hello {
   /** The client's secret; empty if there is none. */
   readonly token: string;
   /**
-   * The cluster's bootstrap fingerprint. Empty for a client or if unknown; older releases end the
-   * frame before this field.
+   * The bootstrap fingerprint, which identifies the cluster's initial members. Empty if the dialer
+   * is a client or does not know it. Older releases do not send this field.
    */
   readonly founding: string;
   /**
-   * The dialer's address according to its log. Empty for a client, and until the membership has
-   * changed. Releases without membership changes end the frame before this field.
+   * The dialer's own address, as recorded in its log. Empty for a client, and until the first
+   * membership change. Releases that do not support membership changes do not send this field.
    */
   readonly address: string;
   /** Index of the configuration entry that `address` comes from; 0 if there is none. */
@@ -84,7 +84,7 @@ const magic = 0x54_46_41_52;
 const refusedCode = 0;
 const acceptedCode = 1;
 
-/** Cause code that follows the reason of a rejection: the dialer was removed and must stop. */
+/** The code that follows a rejection's reason text if the dialer was removed and must stop. */
 const removedCode = 1;
 
 /** Appends a hello as a frame body. */

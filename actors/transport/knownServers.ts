@@ -1,6 +1,7 @@
 /**
- * The peers that a server admits and dials. At first these are the servers that it was started
- * with, and later those in its log. Unknown servers count too if they have a newer configuration.
+ * Tracks the peers that a server admits and dials. At first these are the servers that it was
+ * started with, and later those in its log. An unknown server is accepted as a peer too if it has a
+ * newer configuration.
  *
  * A server that was down while all others were replaced knows none of them, and could never catch
  * up if it admitted only known peers. Each hello (the first handshake frame) therefore carries the
@@ -20,7 +21,10 @@ export interface PeerInfo {
   readonly configurationIndex: number;
 }
 
-/** Limit on admitted unknown servers: more than any cluster has, but few enough to dial. */
+/**
+ * Maximum number of unknown servers that are admitted. It exceeds the size of any cluster, but is
+ * small enough that all of them can be dialed.
+ */
 const unknownServersMax = 64;
 
 /** One server's peer table: addresses, store ids and feature levels. */
@@ -48,7 +52,9 @@ export class KnownServers {
     this.#isJoining = isNewcomer;
   }
 
-  /** The cluster's bootstrap fingerprint; empty if unknown. */
+  /**
+   * The bootstrap fingerprint, which identifies the cluster's initial members; empty if unknown.
+   */
   get founding(): string {
     return this.#membership.founding;
   }
@@ -65,7 +71,7 @@ export class KnownServers {
     return { address, configurationIndex: index };
   }
 
-  /** Adopts the membership from the log. Its store ids override those seen in handshakes. */
+  /** Adopts the membership from the log. Store ids in the log override those from handshakes. */
   setMembership(membership: Reach): void {
     this.#membership = { ...membership, founding: membership.founding || this.founding };
     this.#addresses = new Map(Object.entries(membership.servers));
@@ -116,7 +122,9 @@ export class KnownServers {
     return this.validateStoreId(id, info.storeId);
   }
 
-  /** Checks that a server still has its known store id. Returns a rejection reason, if any. */
+  /**
+   * Checks that a server presents the same store id as before. Returns a rejection reason, if any.
+   */
   validateStoreId(id: ServerId, storeId: string): string | undefined {
     const knownStoreId = this.#storeIds.get(id);
     // A joining server has no log yet, so it cannot know which store id is right.
@@ -139,7 +147,10 @@ export class KnownServers {
     return true;
   }
 
-  /** Combines a handshake reply, which has no address, with the peer's last hello. */
+  /**
+   * Builds a peer's info from its handshake reply. A reply has no address or configuration index,
+   * so these keep the values that were last recorded for the peer.
+   */
   infoFromReply(id: ServerId, reply: Pick<PeerInfo, 'storeId' | 'featureLevel'>): PeerInfo {
     const { storeId, featureLevel } = reply;
     const { address = '', configurationIndex = 0 } = this.#peerInfo.get(id) ?? {};

@@ -91,7 +91,9 @@ class MemoryTransport implements Transport {
   readonly messages$ = new Subject<Message>();
   readonly notices$ = new Subject<TransportNotice>();
   readonly forwarded$ = new Subject<Forwarded>();
-  /** Never emits: in-process clients call the server directly. */
+  /**
+   * Requests from native clients. Never emits, because in-process clients call the server directly.
+   */
   readonly clients$ = new Subject<Forwarded>();
   readonly serverId: ServerId;
   readonly #network: Network;
@@ -254,7 +256,10 @@ interface Receiver {
 /** Delivers the messages and tasks of all links in order, once per tick, never synchronously. */
 class DeliveryQueue {
   readonly #defer: Clock['defer'];
-  /** Parallel arrays avoid allocating an object per message. */
+  /**
+   * The queued messages and their receivers are kept in parallel arrays, which avoids allocating an
+   * object per message.
+   */
   #receivers: Receiver[] = [];
   #messages: Message[] = [];
   #tasks: (() => void)[] = [];
@@ -313,7 +318,7 @@ class MemoryForwardStream implements ForwardStream {
   readonly #to: StreamEnd | undefined;
   readonly #term: number;
   readonly #pending = new PendingRequests();
-  /** By request id, the callback to run if the stream closes before the response. */
+  /** For each pending request id, the callback to run if the stream closes before the response. */
   readonly #disconnectCallbacks = new Map<number, () => void>();
   #isOpen: boolean;
 

@@ -19,9 +19,9 @@ export class PeerErrorReporter {
   }
 
   /**
-   * Reports `reason` unless it was already reported for `peer` since the last `forget`. To prevent
-   * log flooding, reports at most 8 reasons per peer; the latest 256 peers are tracked. A reason
-   * quoted from the peer counts as equal to the same local reason.
+   * Reports `reason` unless it was already reported for `peer` since the last `forget`. A reason
+   * quoted from the peer counts as a duplicate of the same local reason. To prevent log flooding,
+   * at most 8 reasons are reported per peer. Only the latest 256 peers are tracked.
    */
   add(peer: string, reason: string): void {
     const reasons = this.#reported.get(peer) ?? new Set();

@@ -2,13 +2,18 @@
 import type { ServerId } from '../../machines/entry.js';
 import { quoted } from '../oneLine.js';
 
-/** Derived from the connection itself, never from data that the peer sends over it. */
+/**
+ * What the connection itself proves about a peer. Never based on data that the peer sends over it.
+ */
 export interface PeerIdentity {
-  /** The certificate's URIs if the server CA signed it, otherwise empty. Undefined without TLS. */
+  /**
+   * The URIs in the peer's certificate. Empty unless the server CA signed the certificate, and
+   * undefined without TLS.
+   */
   readonly names: ReadonlySet<string> | undefined;
-  /** Why the certificate is invalid. Undefined if it is valid, and without TLS. */
+  /** Why the certificate is invalid. Undefined if it is valid or if TLS is not used. */
   readonly certificateError: string | undefined;
-  /** Whether the certificate is accepted for clients. */
+  /** Whether the peer's certificate is valid as a client certificate. */
   readonly isClient: boolean;
   /** Whether the peer is on this machine. */
   readonly isLocal?: boolean;

@@ -1,6 +1,7 @@
 /**
- * The feature level that each request kind requires. An older server would close the connection on
- * an unknown kind, failing all other requests on it, so such requests are never sent.
+ * Defines the feature level that each request kind requires. An older server would close the
+ * connection on an unknown kind, which fails all other requests on that connection. A request is
+ * therefore never sent to a server that is too old for it.
  */
 import { membersLevel } from '../../machines/change.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -20,8 +21,8 @@ export function requiredFeatureLevel(kind: string): number {
 }
 
 /**
- * Returns an error response if a server that would receive a request of this kind runs a release
- * that does not support it.
+ * Returns an error response if one of the servers that would receive the request runs a release
+ * that is too old for its kind.
  */
 export function checkFeatureLevels(
   featureLevels: ReadonlyMap<ServerId, number> | undefined,

@@ -11,7 +11,10 @@ import type { Address } from './address.js';
 
 export class ServerAddresses {
   readonly #seeds: readonly Address[];
-  /** A random number in [0, 1) that spreads clients over the servers. */
+  /**
+   * A random number in [0, 1) by which the address lists are rotated, so that different clients
+   * start with different servers.
+   */
   readonly #rotation: number;
   #advertised: readonly Address[] = [];
   #isAdvertisedVerified = false;
@@ -42,7 +45,10 @@ export class ServerAddresses {
     return address;
   }
 
-  /** Whether the address is only advertised, with no evidence that the client can reach it. */
+  /**
+   * Whether the address is known only from a server's member list, and may be unreachable from
+   * here.
+   */
   isUnverified(address: Address): boolean {
     return !this.#isAdvertisedVerified && !includesAddress(this.#seeds, address);
   }
@@ -60,7 +66,8 @@ export class ServerAddresses {
 
   /** Stores the member addresses that the server at `from` advertised. */
   setAdvertised(addresses: readonly Address[], from: Address): void {
-    // A leaving server no longer lists itself, so also look for it in the previous list.
+    // A server that is being removed no longer lists itself, so also look for its address in the
+    // previous list.
     const wasVerified = this.#isAdvertisedVerified && includesAddress(this.#advertised, from);
     this.#isAdvertisedVerified = wasVerified || includesAddress(addresses, from);
     this.#advertised = rotated(addresses, this.#rotation);

@@ -44,7 +44,10 @@ export interface TransportOptions {
   readonly serverId: ServerId;
   /** The id of this server's store, which peers learn in the handshake. */
   readonly storeId: string;
-  /** Bootstrap fingerprint (the initial members), if known. Peers with another one are rejected. */
+  /**
+   * The bootstrap fingerprint, which identifies the cluster's initial members, if it is known.
+   * Peers with a different fingerprint are rejected.
+   */
   readonly founding?: string | undefined;
   /** Addresses by server id, including this server's, in the format of the transport. */
   readonly servers: Readonly<Record<ServerId, string>>;
@@ -59,7 +62,10 @@ export interface TransportOptions {
   readonly isNewcomer?: boolean | undefined;
 }
 
-/** Membership: the peers of a server according to its log, once the members have changed. */
+/**
+ * The cluster membership as recorded in a server's log. After the first membership change, it
+ * determines the peers of the transport.
+ */
 export interface Reach {
   /** Addresses by server id, including this server's. */
   readonly servers: Readonly<Record<ServerId, string>>;
@@ -67,7 +73,7 @@ export interface Reach {
   readonly stores: Readonly<Record<ServerId, string>>;
   /** Permanently removed servers. They are rejected, and informed of their removal. */
   readonly retired: readonly ServerId[];
-  /** Minimum feature level. An older server is rejected, since it would misread the log. */
+  /** The minimum feature level of a peer. An older server is rejected: it would misread the log. */
   readonly level: number;
   /** Bootstrap fingerprint, as in {@link TransportOptions}. */
   readonly founding: string;
@@ -82,7 +88,7 @@ export interface Newcomer {
   readonly featureLevel: number;
 }
 
-/** A transport event for the server or its operator. */
+/** An event that the transport reports to the server or its operator. */
 export type TransportNotice =
   /** First handshake with a peer. The server should persist the peer's store id. */
   | { readonly type: 'metStore'; readonly serverId: ServerId; readonly storeId: string }
@@ -111,10 +117,12 @@ export interface ForwardRequest {
   /** The session id for the log entry, an integer of up to 53 bits; 0 without a session. */
   readonly sessionId: number;
   /**
-   * The sequence number for the log entry. Without a session it is 0, or a tag by which the
-   * forwarding server recognizes its command when it applies the entry, and so needs no long
-   * result. For `members` it is the known configuration index: the response waits for a different
-   * one, unless this is 0.
+   * The sequence number for the log entry. Without a session it is either 0 or a tag. The tag lets
+   * the forwarding server recognize its command when it applies the entry, so a long result need
+   * not be sent back to it.
+   *
+   * In a `members` request, this is the configuration index that the requester already knows.
+   * Unless it is 0, the server responds only once its own index differs.
    */
   readonly sequence: number;
   /** The session's lowest unacknowledged sequence number; 0 without a session. */
@@ -122,8 +130,9 @@ export interface ForwardRequest {
   /** The opaque payload: an encoded command or query, or a membership change as JSON. */
   readonly bytes: Uint8Array;
   /**
-   * For a query: a longer result is omitted, because the requester can compute it from its own
-   * state. If the transport does not carry this field, results are always sent in full.
+   * The size limit for a query's result, in bytes. A longer result is omitted, because the
+   * requester can compute it from its own state. If the transport does not carry this field,
+   * results are always sent in full.
    */
   readonly answerBytesMax?: number | undefined;
 }
@@ -146,8 +155,9 @@ export interface Forwarded extends ForwardRequest {
 /** The response to a request. A new session's id is the index of the entry that opened it. */
 export type ForwardAnswer =
   /**
-   * The request was executed at log index `index`, with the result in `bytes`. If `isLeftOut`, the
-   * result exceeded `answerBytesMax`, and any server that has applied `index` can compute it.
+   * The request was executed at log index `index`, and `bytes` holds the result. If `isLeftOut` is
+   * true, the result was omitted because it exceeded `answerBytesMax`; any server that has applied
+   * `index` can compute it.
    */
   | {
       readonly type: 'done';
@@ -198,8 +208,9 @@ export interface Transport {
   /** Incoming messages, in order of arrival. Never emits synchronously from `send`. */
   readonly messages$: Observable<Message>;
   /**
-   * Liveness signal: emits the sender for each received fragment of a long message, or '' for a
-   * fragment of a request. Absent if the transport does not report fragments.
+   * Emits the sender's id for each received fragment of a long message, which shows that the sender
+   * is alive. Emits '' for a fragment of a request. Absent if the transport does not report
+   * fragments.
    */
   readonly pieces$?: Observable<ServerId>;
   /** Emits a peer whose incoming connection has ended and has not been replaced. */
@@ -230,18 +241,19 @@ export interface Transport {
   /** Opens a request stream to the server `to`, which is expected to be the leader of `term`. */
   forward(to: ServerId, term: number): ForwardStream;
   /**
-   * Sets the membership. Connections with other servers are closed and rejected, unless the peer
-   * has a newer configuration; connections with remaining members are untouched. Called whenever
-   * the log's configuration changes, possibly with the same members, and at startup from the
-   * callback of `open`, before any peer is dialed. Without this method, members can be chosen only
-   * from the servers that the transport was opened with.
+   * Sets the cluster membership. Connections with non-members are closed and new ones are rejected,
+   * unless the peer has a newer configuration. Connections with remaining members are untouched.
+   *
+   * The server calls this whenever the log's configuration changes, even if the members stay the
+   * same. It also calls it at startup, from the callback of `open`, before any peer is dialed. If a
+   * transport lacks this method, only the servers that it was opened with can become members.
    */
   reach?(reach: Reach): void;
   /**
-   * Handshake probe: connects to a server that is to be added or moved, which may be this one, and
-   * disconnects again. Calls back once, with a one-line error if the server is unreachable, has
-   * another id, is from another cluster, or has a different store id than before. The error is a
-   * RangeError if this transport can never use the address.
+   * Probes a server that is about to be added or moved, which may be this one: connects, runs the
+   * handshake, and disconnects. Calls back once, with a one-line error if the server is
+   * unreachable, has another id, is from another cluster, or has a different store id than before.
+   * The error is a RangeError if this transport can never use the address.
    */
   meet?(
     serverId: ServerId,

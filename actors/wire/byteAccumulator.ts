@@ -7,16 +7,19 @@
  */
 import { ByteWriter } from './bytes.js';
 
-/** Smaller chunks are copied at once, since each retained chunk has a memory overhead. */
+/** Chunks below this size are copied at once, since retaining a chunk has a memory overhead. */
 const retainedChunkBytesMin = 4096;
-/** Below this total size, joining at the end is fast enough. */
+/**
+ * The final buffer is allocated early only from this total size on. For less data, joining the
+ * chunks at the end is fast enough.
+ */
 const preallocateBytesMin = 1024 * 1024;
 /** The final buffer is allocated early only if it is at most this many times the bytes received. */
 const preallocateRatioMax = 8;
 
 export class ByteAccumulator {
   #chunks: Uint8Array[] = [];
-  /** Small chunks that follow `#chunks`, copied together. */
+  /** Collects copies of the small chunks that arrived after those in `#chunks`. */
   #smallChunks: ByteWriter | undefined;
   #length = 0;
   #target: Uint8Array | undefined;

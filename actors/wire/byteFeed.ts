@@ -6,7 +6,9 @@
  */
 export type ByteParser<T> = Generator<number, T, Uint8Array>;
 
-/** Drives one parser. Its errors propagate from `push`, which must not be called again. */
+/**
+ * Feeds input to one parser. If the parser throws, `push` rethrows and must not be called again.
+ */
 export class ByteFeed<T> {
   readonly #parser: ByteParser<T>;
   #parserStep: IteratorResult<number, T>;
@@ -31,8 +33,8 @@ export class ByteFeed<T> {
   }
 
   /**
-   * Feeds `bytes` to the parser, as views where possible, so they must not change during the call.
-   * Throws a RangeError for bytes that arrive after the parser has finished.
+   * Feeds `bytes` to the parser. The parser may get views of `bytes`, so they must not change
+   * during the call. Throws a RangeError for bytes that arrive after the parser has finished.
    */
   push(bytes: Uint8Array): void {
     let position = 0;

@@ -16,13 +16,16 @@ const keepBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
 
 const encoder = new TextEncoder();
-/** Rejects invalid UTF-8, and keeps a leading U+FEFF, which the default options drop. */
+/**
+ * With these options, the decoder rejects invalid UTF-8 and keeps a leading U+FEFF, which it drops
+ * by default.
+ */
 const decoderOptions = { fatal: true, ignoreBOM: true };
 const decoder = new TextDecoder('utf-8', decoderOptions);
 
 export class ByteWriter {
   #bytes: Uint8Array;
-  /** A view of `#bytes`. One `setUint32` takes two thirds of the time of four byte stores. */
+  /** A view of `#bytes`, used because one `setUint32` is a third faster than four byte stores. */
   #view: DataView;
   #length = 0;
   /** Number of consecutive uses that wrote at most `keepBytesMax`. */
@@ -98,7 +101,8 @@ export class ByteWriter {
 
   /** Writes the length in bytes as a u32, then UTF-8. */
   text(value: string): void {
-    // Fast path: TextEncoder allocates on every call, and every log batch contains two strings.
+    // Copy short ASCII strings directly. TextEncoder allocates on every call, and every log batch
+    // contains two strings.
     if (isShortAscii(value)) {
       this.u32(value.length);
       for (let index = 0; index < value.length; index++) this.u8(value.charCodeAt(index));
@@ -118,7 +122,10 @@ export class ByteWriter {
     return start;
   }
 
-  /** Adds headroom, so that a small write after a large one does not double the buffer. */
+  /**
+   * Grows the buffer to at least `lengthMin` plus some headroom. Without the headroom, a small
+   * write after a large one would double the buffer.
+   */
   #grow(lengthMin: number): void {
     const withHeadroom = lengthMin + (lengthMin >>> 3);
     const larger = new Uint8Array(Math.max(withHeadroom, this.#bytes.length * 2));

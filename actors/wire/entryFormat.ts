@@ -38,7 +38,7 @@ export function writeEntryHeader(writer: ByteWriter, entry: Entry): void {
   writer.u32(entry.bytes.length);
 }
 
-/** Reads one entry, whose `bytes` are a view. Throws a RangeError for invalid input. */
+/** Reads one entry without copying its payload. Throws a RangeError for invalid input. */
 export function readEntry(reader: ByteReader): Entry {
   const index = reader.u53();
   const term = reader.u53();

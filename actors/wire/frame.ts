@@ -25,7 +25,10 @@ export const frameParts = [
 
 export type FramePart = (typeof frameParts)[number];
 
-/** Receives a frame body. A partially received fragment is delivered as a smaller fragment. */
+/**
+ * Receives a frame body. If only part of a fragment has arrived, that part is delivered as a
+ * fragment of its own.
+ */
 export type FrameHandler = (body: Uint8Array, part: FramePart) => void;
 
 /** The header word holds the length in its low 24 bits and the frame kind above them. */
@@ -84,7 +87,7 @@ export class FrameReader {
     }
   }
 
-  /** Reads a frame whose header lies within the chunk. Avoids a copy if the body does too. */
+  /** Reads a frame whose header lies within the chunk. If the body does too, it is not copied. */
   #readFrame(chunk: Uint8Array, offset: number, onFrame: FrameHandler): number {
     const bodyBytes = this.#parseHeader(loadU32(chunk, offset));
     const start = offset + frameHeaderBytes;

@@ -1,4 +1,7 @@
-/** Reassembles a fragmented message. Memory grows with bytes received, not with bytes announced. */
+/**
+ * Reassembles a fragmented message. Memory use grows with the bytes that have actually arrived, not
+ * with the length that the sender announces.
+ */
 
 import { ByteAccumulator } from './byteAccumulator.js';
 import { loadU32 } from './bytes.js';
@@ -82,15 +85,16 @@ export class FragmentAssembler {
 /** Size of a forwarded request without its command. */
 const requestHeaderBytes = 42;
 /**
- * Offsets in a forwarded request: of the session id, and of the command length, which is present
- * only if the session id is 0.
+ * The byte offsets of two fields in a forwarded request: the session id and the command length. The
+ * command length is present only if the session id is 0.
  */
 const sessionOffset = 18;
 const commandLengthOffset = 34;
 
 /**
- * Predicts the total length of a message from its first bytes, if it carries a single entry or a
- * command without a session; otherwise returns 0. Only a hint: other input may give any number.
+ * Predicts the total length of a message from its first bytes. This works if the message carries a
+ * single entry or a command without a session; otherwise the result is 0. The result is only a
+ * hint, since unexpected input may yield any number.
  */
 export function predictMessageBytes(prefix: Uint8Array): number {
   if (prefix.length < entryMessageBytesMin) return 0;

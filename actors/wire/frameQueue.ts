@@ -1,4 +1,7 @@
-/** A connection's send queue. Each `shift` takes one fragment, so urgent frames can overtake. */
+/**
+ * A connection's send queue. Long messages leave it one fragment at a time, so that urgent frames
+ * can be sent in between.
+ */
 import { ByteWriter, storeU32 } from './bytes.js';
 import {
   beginFrame,
@@ -28,7 +31,7 @@ export class FrameQueue {
   /** If the first item is a long message, the number of its bytes already dequeued. */
   #dequeuedBytes = 0;
   #bytes = 0;
-  /** Small frames that follow all queued items. */
+  /** Collects the newest small frames, which are sent after all queued items. */
   #tail = new ByteWriter();
   #tailTag = 0;
   #frameStart = 0;
@@ -56,7 +59,9 @@ export class FrameQueue {
     return this.#tail;
   }
 
-  /** Completes the frame and returns its body size. Drops the frame if that exceeds `bytesMax`. */
+  /**
+   * Completes the frame and returns its body size. Drops the frame if its body exceeds `bytesMax`.
+   */
   endFrame(bytesMax: number): number {
     const bodyBytes = endFrame(this.#tail, this.#frameStart);
     if (bodyBytes > frameBytesMax || bodyBytes > bytesMax) {

@@ -45,12 +45,14 @@ export function mayCarryEntries(body: Uint8Array): boolean {
 }
 
 /**
- * Payloads of this size or more are sent by reference. Copying them would need a new buffer
- * whenever the socket does not accept the whole write.
+ * Payloads of this size or more are passed to the socket without a copy. Copying them would require
+ * a new buffer whenever the socket does not accept the whole write.
  */
 export const largePayloadBytesMin = 64 * 1024;
 
-/** Returns the payload of a single-entry message if it is large enough to send by reference. */
+/**
+ * Returns the payload of a single-entry message if it is large enough to be sent without a copy.
+ */
 export function largePayloadOf(message: Message): Uint8Array | undefined {
   if (message.type !== 'AppendEntriesRequest' || message.entries.length !== 1) return undefined;
   const { bytes } = message.entries[0]!;
@@ -93,8 +95,8 @@ export function encodeMessage(writer: ByteWriter, message: Message, includesPayl
 }
 
 /**
- * Decodes the rest of `reader` as a message from `from`. Its `atMs` is 0, and its entry payloads
- * are views. Throws only WireError for invalid input.
+ * Decodes the rest of `reader` as a message sent by `from`. The message's `atMs` is 0, and its
+ * entry payloads are views of the input. Invalid input always causes a WireError.
  */
 export function decodeMessage(reader: ByteReader, from: ServerId): Message {
   try {

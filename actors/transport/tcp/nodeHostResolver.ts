@@ -21,7 +21,9 @@ type OnResolved = (resolution: Resolution) => void;
 
 /** The name services that a {@link HostResolver} uses. Both call back once, asynchronously. */
 export interface NameServices {
-  /** Looks up a name as every other program does. Occupies a thread of the pool. */
+  /**
+   * Looks up a name with the system's resolver (`getaddrinfo`). Occupies a thread of libuv's pool.
+   */
   lookup(host: string, done: OnResolved): void;
   /** Calls back when DNS responds for the name, or after `lateMs`. Occupies no thread. */
   probe(host: string, done: () => void): void;
@@ -31,7 +33,9 @@ export interface NameServices {
 export const lateMs = 200;
 
 interface Name {
-  /** The result for callers if the next lookup is late. Undefined until a lookup has ended. */
+  /**
+   * The result that callers get if the next lookup is late. Undefined until the first lookup ends.
+   */
   fallback: Resolution | undefined;
   /** Whether the last lookup was late and failed. */
   hasTimedOut: boolean;
@@ -43,7 +47,7 @@ interface Name {
 export class HostResolver {
   readonly #services: NameServices;
   readonly #names = new Map<string, Name>();
-  /** Names that have timed out and wait for their turn, oldest first. */
+  /** Names whose last lookup timed out and that wait to be looked up again, oldest first. */
   readonly #deferred = new Set<string>();
 
   constructor(services: NameServices) {
@@ -110,8 +114,8 @@ const systemServices: NameServices = {
     dns.lookup(host, { all: true, hints }, (error, addresses) => done(error ?? addresses));
   },
   probe(host, done) {
-    // Only the timing matters. The result may be wrong, because this resolver ignores the hosts
-    // file and search domains.
+    // Only the response time is used. The addresses may be wrong, because this resolver ignores the
+    // hosts file and search domains.
     const resolver = new dns.promises.Resolver();
     const timer = setTimeout(() => resolver.cancel(), lateMs);
     const finish = (): void => {
@@ -125,7 +129,7 @@ const systemServices: NameServices = {
 /** The resolver of this process. */
 export const hostResolver = new HostResolver(systemServices);
 
-/** {@link hostResolver} as the `lookup` option of `net.connect` and `tls.connect`. */
+/** Adapts {@link hostResolver} to the `lookup` option of `net.connect` and `tls.connect`. */
 export const lookup: LookupFunction = (host, { all }, done) =>
   hostResolver.resolve(host, (resolution) => {
     if (!Array.isArray(resolution)) done(resolution, []);

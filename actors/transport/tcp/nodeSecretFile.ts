@@ -1,4 +1,7 @@
-/** Reads tokens and PEM files, so that their value does not depend on how an editor saved them. */
+/**
+ * Reads tokens and PEM files, and normalizes their text so that it does not depend on how an editor
+ * saved them.
+ */
 import { readFileSync } from 'node:fs';
 import { bomEncoding } from '../../textEncoding.js';
 

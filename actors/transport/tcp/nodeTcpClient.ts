@@ -46,14 +46,17 @@ export interface TcpClientOptions {
   readonly handshakeMs?: number;
   /** Minimum delay before dialing the next server after a failure. Default: 20. */
   readonly reconnectMinMs?: number;
-  /** Maximum of that delay, which grows with repeated failures. Default: 500. */
+  /** Upper limit for the reconnect delay, which grows with repeated failures. Default: 500. */
   readonly reconnectMaxMs?: number;
   /**
    * Minimum interval between server switches. The client switches when a server responds *not
    * done*, for example because it knows no leader. Default: 1,000.
    */
   readonly stayMs?: number;
-  /** Timeout for dropping a server that answers none of its pending requests. Default: 10,000. */
+  /**
+   * The client disconnects from a server that answers no pending request for this long. Default:
+   * 10,000.
+   */
   readonly silenceMs?: number;
   /** Limit on unsent bytes. Beyond it, requests get *not done*. Default: 16 MiB. */
   readonly queueBytesMax?: number;
@@ -64,8 +67,8 @@ export interface TcpClientOptions {
   /** Separate limit on pending watches. Beyond it, watches get *not done*. Default: 4,096. */
   readonly watchesMax?: number;
   /**
-   * How long servers hold an idle watch (their `watches.holdMs`). Added to `silenceMs` while only
-   * watches are pending. Default: 25,000.
+   * How long servers keep an idle watch open (their `watches.holdMs` setting). This time is added
+   * to `silenceMs` while only watches are pending. Default: 25,000.
    */
   readonly watchHoldMs?: number;
 }
@@ -114,9 +117,7 @@ class TcpClient implements TcpClientPort {
   #queuedBytes = 0;
   #queuedWatches = 0;
   #stream: TcpForwardStream | undefined;
-  /**
-   * Streams to servers that the client has left while requests were pending, and their timeouts.
-   */
+  /** Streams to previous servers that still have pending requests, each with its timeout timer. */
   readonly #drainingStreams = new Map<TcpForwardStream, NodeJS.Timeout>();
   readonly #stayMs: number;
   #lastSwitchMs = Number.NEGATIVE_INFINITY;
@@ -198,9 +199,9 @@ class TcpClient implements TcpClientPort {
   }
 
   /**
-   * Long-polls the member list for the lifetime of this connection. Older servers do not support
-   * this. A joining server that knows no members yet is polled again, since it may be the only
-   * server that this client can reach.
+   * Long-polls the server for the member list as long as this connection lasts. Older servers do
+   * not support this. If the server is joining and knows no members yet, it is polled again, since
+   * it may be the only server that this client can reach.
    */
   #watchMembers(stream: TcpForwardStream, from: Address, knownIndex: number): void {
     const membersRequest = { kind: 'members', sessionId: 0, sequence: knownIndex } as const;
@@ -248,7 +249,7 @@ class TcpClient implements TcpClientPort {
     this.#errorReporter.forget(formatAddress(address));
   }
 
-  /** Sends further requests to the next server, while `stream` finishes its pending ones. */
+  /** Switches to the next server for new requests, and lets `stream` finish its pending ones. */
   #switchServer(stream: TcpForwardStream): void {
     const nowMs = performance.now();
     const isOnlyServer = this.#addresses.isSingle;
@@ -277,7 +278,8 @@ class TcpClient implements TcpClientPort {
   }
 
   /**
-   * Closes the connection if the server is silent: a machine that loses power closes no sockets.
+   * Closes the connection if the server has stopped responding. This check is needed because a
+   * machine that loses power does not close its sockets.
    */
   #checkSilence(): void {
     this.#silenceTimer = undefined;
@@ -288,7 +290,8 @@ class TcpClient implements TcpClientPort {
     if (remainingMs <= 0) {
       return stream.close(`no response to pending requests for ${silenceMs} ms`);
     }
-    // Check again within `silenceMs`: a new request has a shorter timeout than pending watches.
+    // Check again after at most `silenceMs`. A request may be sent meanwhile, and its timeout is
+    // shorter than that of the pending watches.
     const nextMs = Math.min(remainingMs, this.#silenceMs);
     this.#silenceTimer = setTimeout(() => this.#checkSilence(), nextMs);
   }
@@ -309,7 +312,10 @@ export function advertisedAddresses(report: Uint8Array, options: TcpClientOption
   });
 }
 
-/** Returns no members for a malformed report, so that the known addresses stay in use. */
+/**
+ * Parses the members in a report. Returns none if the report is malformed, so that the known
+ * addresses stay in use.
+ */
 function membersIn(report: Uint8Array): readonly MemberStatus[] {
   try {
     return decodeReport(report).members;

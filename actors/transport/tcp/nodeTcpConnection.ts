@@ -30,7 +30,9 @@ export interface ConnectionHandler {
   onFragment?(): void;
   /** All written data has been handed to the operating system. */
   onDrain?(): void;
-  /** The connection ended. `isProtocolError` if the cause was invalid data from the peer. */
+  /**
+   * The connection ended. `isProtocolError` is true if the cause was invalid data from the peer.
+   */
   onEnd(reason: string, isProtocolError: boolean): void;
 }
 
@@ -94,12 +96,15 @@ export class TcpConnection {
     return this.#writer.length + this.#queue.bytes + this.#socket.writableLength;
   }
 
-  /** The part of `unsentBytes` that an urgent frame cannot overtake. */
+  /** The number of unsent bytes that even an urgent frame would have to wait behind. */
   get urgentBytes(): number {
     return this.#writer.length + this.#socket.writableLength;
   }
 
-  /** The tag of the oldest frame that can be overtaken, or Infinity if there is none. */
+  /**
+   * The tag that was passed to `beginFrame` for the oldest queued frame; Infinity if none is
+   * queued.
+   */
   get oldestQueuedTag(): number {
     return this.#queue.oldestTag;
   }
@@ -112,8 +117,9 @@ export class TcpConnection {
   }
 
   /**
-   * Starts a frame that stays in order, and returns the writer for its body. Complete it with
-   * {@link endFrame}. The caller's `tag` is reported by {@link oldestQueuedTag}.
+   * Starts a frame that does not overtake earlier ones, and returns the writer for its body.
+   * Complete it with {@link endFrame}. `tag` is any number, which {@link oldestQueuedTag} reports
+   * while this frame is the oldest in the queue.
    */
   beginFrame(tag = 0): ByteWriter {
     this.#frameTag = tag;
@@ -165,8 +171,8 @@ export class TcpConnection {
   }
 
   /**
-   * Completes the handshake: accepts full-size frames, and sends the buffered ones. Partially
-   * received messages count against `budget`, if one is given.
+   * Marks the handshake as complete: from now on, full-size frames are accepted, and the buffered
+   * outgoing frames are sent. Partially received messages count against `budget`, if one is given.
    */
   admit(budget?: MemoryBudget): void {
     this.#reader.bodyBytesMax = Math.min(frameBytesMax, this.#messageBytesMax);
@@ -216,8 +222,9 @@ export class TcpConnection {
     const writer = this.#writer;
     if (writer.length > 0 && socket.writableLength <= socketBytesMax) {
       socket.write(writer.finish());
-      // The buffer is passed without a copy, since copying would add a third to the cost. It can be
-      // reused only if the kernel accepted all of it; otherwise the socket still refers to it.
+      // The socket got the buffer itself, since a copy would make the write a third more expensive.
+      // The buffer can be reused only if the kernel accepted all of it; otherwise the socket still
+      // refers to it.
       if (socket.writableLength === 0) writer.reset();
       else this.#writer = new ByteWriter();
     }

@@ -17,11 +17,14 @@ export interface TcpContextOptions {
   readonly limits: TcpLimits;
   readonly handshake: Handshake;
   readonly errorReporter: PeerErrorReporter;
-  /** Undefined without TLS. */
+  /** The TLS certificates; undefined if TLS is not used. */
   readonly credentials: TlsCredentials | undefined;
 }
 
-/** Created each time that a transport is opened. Tracks all of its sockets. */
+/**
+ * Holds the shared state of an open transport, and tracks all of its sockets. A new context is
+ * created each time that the transport is opened.
+ */
 export class TcpContext implements TcpContextOptions {
   readonly limits: TcpLimits;
   readonly handshake: Handshake;

@@ -4,7 +4,10 @@
  */
 import type { ServerId } from '../../../machines/entry.js';
 
-/** This many replacements within `windowMs` indicate a duplicate. A flaky network causes fewer. */
+/**
+ * If a server's connection is replaced this many times within `windowMs`, two processes probably
+ * share its id. A flaky network causes fewer replacements.
+ */
 const replacementsMax = 4;
 const windowMs = 30_000;
 

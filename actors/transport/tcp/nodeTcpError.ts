@@ -1,7 +1,7 @@
-/** Translates listen and TLS errors into messages with a remedy. */
+/** Translates listen errors and TLS errors into messages that say how to fix the problem. */
 import type { Address } from '../address.js';
 
-/** Wraps a listen error in a message with a remedy, and keeps its `code`. */
+/** Wraps a listen error in one that says how to fix the problem, and keeps its `code`. */
 export function listenError(error: NodeJS.ErrnoException, { host, port }: Address): Error {
   return Object.assign(new Error(explainListenError(error, host, port)), { code: error.code });
 }

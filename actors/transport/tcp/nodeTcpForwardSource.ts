@@ -1,6 +1,6 @@
 /**
- * The receiving end of a TCP request stream, for forwarding servers and for clients: decodes
- * requests, sends responses, and applies backpressure.
+ * The receiving end of a TCP request stream, whose sender is a forwarding server or a client. It
+ * decodes requests, sends responses, and applies backpressure.
  */
 import type { Subject } from 'rxjs';
 import type { ServerId } from '../../../machines/entry.js';
@@ -32,11 +32,13 @@ export class TcpForwardSource implements ConnectionHandler {
   readonly #options: ForwardSourceOptions;
   readonly #reportError: (reason: string) => void;
   readonly #pendingRequests: PendingCount = { count: 0, bytes: 0 };
-  /** Watches are counted separately, so that long polls do not block other requests. */
+  /** The pending watches. They are counted separately, so that they do not block other requests. */
   readonly #pendingWatches: PendingCount = { count: 0, bytes: 0 };
   /** For each pending request, the callback to run if the connection ends before its response. */
   readonly #disconnectCallbacks = new Map<TcpForwarded, () => void>();
-  /** Work that waits until the peer has read the earlier responses. */
+  /**
+   * Callbacks that wait for room in the send buffer, which frees up as the peer reads responses.
+   */
   #awaitingCapacity: (() => void)[] = [];
 
   constructor(
@@ -102,8 +104,9 @@ export class TcpForwardSource implements ConnectionHandler {
   }
 
   /**
-   * Sends a response once the send buffer has capacity. A watch does not wait for capacity, and
-   * gets *overloaded* instead: the client can repeat the watch without missing anything.
+   * Sends a response once the send buffer has capacity. If the buffer is full, a watch gets an
+   * *overloaded* response instead of waiting, since the client can repeat it without missing
+   * anything.
    */
   respond(forwarded: TcpForwarded, response: ForwardAnswer): void {
     if (forwarded.kind === 'watch') {
@@ -149,7 +152,10 @@ export class TcpForwardSource implements ConnectionHandler {
     return isOverLimit ? tooManyWatches(limits) : undefined;
   }
 
-  /** Pauses reading while the peer has unread responses or too many pending request bytes. */
+  /**
+   * Pauses reading while the peer is not reading its responses, or while its pending requests take
+   * up too many bytes.
+   */
   #applyBackpressure(): void {
     const connection = this.#connection;
     if (connection.isEnded) return;

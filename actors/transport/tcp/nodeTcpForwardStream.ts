@@ -54,7 +54,10 @@ export class TcpForwardStream implements ForwardStream {
   readonly #listener: StreamListener;
   readonly #pending = new PendingRequests();
   readonly #handshake: DialerHandshake;
-  /** Requests that need a feature level, held until the handshake reveals the peer's level. */
+  /**
+   * Requests that only newer servers support. They wait here until the handshake reveals the peer's
+   * feature level.
+   */
   readonly #heldRequests: Parameters<TcpForwardStream['request']>[] = [];
   #watchCount = 0;
   #backgroundCount = 0;
@@ -82,7 +85,7 @@ export class TcpForwardStream implements ForwardStream {
     );
   }
 
-  /** Whether the stream has ended. Further responses are generated locally. */
+  /** Whether the stream has ended. If so, further requests fail without being sent. */
   get isEnded(): boolean {
     return this.#isEnded;
   }
@@ -97,7 +100,10 @@ export class TcpForwardStream implements ForwardStream {
     return this.#watchCount;
   }
 
-  /** A background request may stay open forever, and is not included in `pendingCount`. */
+  /**
+   * Sends a request. If `isBackground` is true, the request may stay pending forever and is not
+   * included in `pendingCount`.
+   */
   request(
     request: ForwardRequest,
     onResponse: ResponseCallback,
@@ -122,12 +128,12 @@ export class TcpForwardStream implements ForwardStream {
     queueMicrotask(() => this.#pending.settle(id, { type: 'notDone', reason }));
   }
 
-  /** `reason` is passed to the listener's `onEnd`. */
+  /** Closes the stream, and passes `reason` to the listener's `onEnd`. */
   close(reason = 'closed'): void {
     this.#connection.close(reason);
   }
 
-  /** Returns the response for a request that must not be sent. Watches have their own limit. */
+  /** Returns an error response if the request must not be sent. Watches have their own limit. */
   #checkSendable({ kind }: ForwardRequest): ForwardAnswer | undefined {
     const { featureLevel = Number.POSITIVE_INFINITY } = this.#handshake;
     if (featureLevel < requiredFeatureLevel(kind))

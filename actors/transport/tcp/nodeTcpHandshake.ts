@@ -96,7 +96,10 @@ function startHandshakeTimeout(connection: TcpConnection, handshakeMs: number): 
   return setTimeout(() => connection.close(`no handshake within ${handshakeMs} ms`), handshakeMs);
 }
 
-/** Lets a rejected peer read the reason and disconnect, until the handshake timeout expires. */
+/**
+ * Returns a handler that gives a rejected peer time to read the reason and disconnect. It waits at
+ * most until the handshake timeout expires.
+ */
 function awaitDisconnect(timer: NodeJS.Timeout): ConnectionHandler {
   return {
     onMessage: () => {},
@@ -107,7 +110,10 @@ function awaitDisconnect(timer: NodeJS.Timeout): ConnectionHandler {
 /** Receives the result of probing a joining server (`Transport.meet`). */
 export type ProbeCallback = Parameters<NonNullable<Transport['meet']>>[2];
 
-/** Shakes hands with a server that is to be added, and disconnects. Calls back once. */
+/**
+ * Connects to a server that is about to be added, runs the handshake, and disconnects. Calls back
+ * once.
+ */
 export function probeJoiningServer(
   context: TcpContext,
   serverId: ServerId,

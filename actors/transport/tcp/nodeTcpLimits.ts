@@ -19,8 +19,8 @@ export interface TcpOptions {
    */
   readonly plainTextBeyondLoopback?: boolean;
   /**
-   * The secret that native clients must present, at most 1,024 bytes. Default: none; clients then
-   * need a certificate if `tls` is set, and are not authenticated otherwise.
+   * The secret that native clients must present, at most 1,024 bytes. Default: none. Without a
+   * token, clients need a certificate if `tls` is set, and are not authenticated otherwise.
    */
   readonly clientToken?: string;
   /** The secret for native clients on other machines. Ignored if `tls` or `clientToken` is set. */
@@ -29,7 +29,7 @@ export interface TcpOptions {
   readonly handshakeMs?: number;
   /** Minimum delay before redialing a lost connection. Default: 50. */
   readonly reconnectMinMs?: number;
-  /** Maximum of that delay, which grows with repeated failures. Default: 1,000. */
+  /** Upper limit for the redial delay, which grows with repeated failures. Default: 1,000. */
   readonly reconnectMaxMs?: number;
   /** Timeout after which a link to an unresponsive server is redialed. Default: 5,000. */
   readonly silenceMs?: number;
@@ -41,7 +41,10 @@ export interface TcpOptions {
   readonly queueBytesMax?: number;
   /** Maximum size of a message, sent or received. Must match on all servers. Default: 16 MiB. */
   readonly messageBytesMax?: number;
-  /** Limit on unauthenticated connections. Beyond it, the oldest is closed. Default: 256. */
+  /**
+   * Limit on connections that have not completed their handshake. Beyond it, the oldest one is
+   * closed. Default: 256.
+   */
   readonly strangersMax?: number;
   /** Limit on pending watches per connection. Further ones get *not done*. Default: 4,096. */
   readonly watchesMax?: number;
@@ -70,7 +73,7 @@ export interface ConnectionLimits {
   readonly messageBytesMax: number;
 }
 
-/** Limits for one kind of request connection. */
+/** Limits for one kind of request connection: from forwarding servers, or from clients. */
 export interface RequestConnectionLimits {
   readonly requestsMax: number;
   readonly connectionsMax: number;

@@ -34,7 +34,7 @@ export class TcpLink {
   #hasReceived = false;
   #retryTimer: NodeJS.Timeout | undefined;
   #backoffMs: number;
-  /** Since when messages have been sent continuously without any from the server, in ms. */
+  /** The time, in ms, since which this link has kept sending without hearing from the server. */
   #silentSinceMs: number | undefined;
   #lastSendMs = 0;
 
@@ -97,7 +97,10 @@ export class TcpLink {
     this.#dial();
   }
 
-  /** Skips the remaining backoff, because the server has just connected to this one. */
+  /**
+   * Redials without waiting for the backoff. Called when the peer has just connected to this
+   * server.
+   */
   redialNow(): void {
     if (this.#retryTimer === undefined) return;
     clearTimeout(this.#retryTimer);
@@ -143,7 +146,8 @@ export class TcpLink {
     this.#connection = undefined;
     this.#isEstablished = false;
     this.#hasReceived = false;
-    // Report a rejection verbatim, so that it is deduplicated against the same local reason.
+    // Report the peer's rejection unchanged, so that it is recognized as a duplicate if this server
+    // has reported the same reason.
     const isRejection = reason.startsWith(peerRejectionPrefix);
     this.#reportError(isRejection ? reason : `${problem} ${host}:${port}: ${reason}; trying again`);
     const { reconnectMinMs, reconnectMaxMs } = this.#context.limits;
@@ -162,7 +166,8 @@ export class TcpLink {
     if (!this.#isEstablished) return false;
     const { silenceMs } = this.#context.limits;
     const nowMs = performance.now();
-    // Only continuous sending counts: some messages, such as ignored vote requests, get no reply.
+    // Silence counts only while messages are sent continuously, because some messages get no reply
+    // (an ignored vote request, for example).
     const isContinuous = nowMs - this.#lastSendMs < silenceMs * sendGapFraction;
     if (!isContinuous || this.#silentSinceMs === undefined) this.#silentSinceMs = nowMs;
     this.#lastSendMs = nowMs;
@@ -231,7 +236,10 @@ export class TcpLinks {
     for (const id of knownServers.servers) this.#ensureLink(id);
   }
 
-  /** Called when a server has connected to this one: updates its address and skips any backoff. */
+  /**
+   * Handles a connection from server `id`: updates the address of the outgoing link to that server,
+   * and lets the link skip any backoff.
+   */
   onIncomingConnection(id: ServerId): TcpLink | undefined {
     this.#ensureLink(id);
     const link = this.#links.get(id);

@@ -76,7 +76,9 @@ export class TcpListener {
     else done();
   }
 
-  /** Reports a name that resolves to loopback, unless the peers are all on this machine too. */
+  /**
+   * Warns if the listen host name resolves to loopback, unless all peers are on this machine too.
+   */
   #warnOfLoopback(address: Address, bound: Address, peers: readonly Address[]): void {
     const warn = (): void => this.#reportError(loopbackNameMessage(address, bound));
     if (peers.length === 0) warn();
@@ -106,7 +108,8 @@ export class TcpListener {
       (socket) => this.#startHandshake(socket, credentials.identify(socket)),
     );
     let { generation } = credentials;
-    // Runs before the TLS server's own listener, so this connection gets renewed certificates.
+    // This listener runs before the TLS server's own, so that any renewed certificates already
+    // apply to this connection.
     server.prependListener('connection', (socket) => {
       socket.on('error', () => {});
       this.#context.track(socket);
@@ -156,7 +159,10 @@ export class TcpListener {
     this.#acceptors[kind](connection, serverId);
   }
 
-  /** Raft connections are not limited, since a server's new connection replaces its old one. */
+  /**
+   * Returns a rejection reason if there are too many connections of this kind. Raft connections are
+   * not limited, since a server's new connection replaces its old one.
+   */
   #checkCapacity({ kind }: Hello): string | undefined {
     if (kind === 'raft') return undefined;
     const { connectionsMax } = this.#context.limits[kind];
@@ -177,7 +183,10 @@ export class TcpListener {
 class UnauthenticatedSockets {
   readonly #countMax: number;
   readonly #onEvict: () => void;
-  /** Oldest first. Keyed by remote address and port, since a TLS connection has two sockets. */
+  /**
+   * The sockets, oldest first. They are keyed by remote address and port, since a TLS connection
+   * has two socket objects.
+   */
   readonly #sockets = new Map<string, Socket>();
 
   /** `onEvict` is called for each evicted connection. */

@@ -14,7 +14,10 @@ type SecurityOptions = Pick<
   'tls' | 'plainTextBeyondLoopback' | 'clientToken' | 'remoteClientToken'
 >;
 
-/** Returns an error message if any of the labeled addresses would be used without protection. */
+/**
+ * Returns an error message if any of the addresses would be used without TLS where that is not
+ * allowed.
+ */
 export function validatePlainText(
   { tls, plainTextBeyondLoopback = false }: SecurityOptions,
   addresses: Iterable<readonly [string, Address]>,
@@ -31,7 +34,9 @@ export function validatePlainText(
   return undefined;
 }
 
-/** Returns the check that admits clients without a client certificate. */
+/**
+ * Returns a function that decides, by its token, whether to admit a client without a certificate.
+ */
 export function createTokenCheck({
   tls,
   clientToken,
@@ -42,7 +47,8 @@ export function createTokenCheck({
   const expectedDigest = digest(secret);
   // Compare digests in constant time, so that timing reveals nothing about the secret.
   const isSecret = (token: string): boolean => timingSafeEqual(digest(token), expectedDigest);
-  // Clients of 0.2.0 send their token file with whatever an editor has added to it.
+  // Also try the normalized token: clients of release 0.2.0 send their token file unchanged,
+  // including any white space that an editor has added.
   return (token, isLocal = false) =>
     (isLocal && clientToken === undefined) || isSecret(token) || isSecret(normalizeSecret(token));
 }

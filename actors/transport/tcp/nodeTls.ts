@@ -30,22 +30,22 @@ export class TlsCredentials {
   readonly #source: TlsSource;
   readonly #onError: (message: string) => void;
   #material: TlsMaterial;
-  /** The server that presents the certificate; undefined for a client. */
+  /** The cluster and id of the server that presents the certificate; undefined for a client. */
   #owner: readonly [clusterId: string, serverId: ServerId] | undefined;
   #lastLoadMs: number;
   #generation = 1;
 
   /**
-   * Throws if TLS cannot load the initial options. Their other defects go to `onError`, since some
-   * setups work in spite of them. If reloaded options cannot be loaded or have a new defect, the
-   * error goes to `onError` and the previous certificates stay in use.
+   * Throws if TLS cannot load the initial options. Lesser defects in them are only reported to
+   * `onError`, since some setups work anyway. If reloaded options cannot be loaded or have a new
+   * defect, the error is reported to `onError` and the previous certificates stay in use.
    */
   constructor(source: TlsSource, onError: (message: string) => void) {
     this.#source = source;
     this.#onError = onError;
     this.#lastLoadMs = performance.now();
     this.#material = parseOptions(loadOptions(source));
-    // Deferred, so that the creator can subscribe to notices first.
+    // Report the defects asynchronously, so that the caller can subscribe to notices first.
     for (const defect of defectsOf(this.#material).values()) queueMicrotask(() => onError(defect));
   }
 
@@ -78,7 +78,7 @@ export class TlsCredentials {
       ca: clientCa === undefined ? [ca] : [ca, clientCa],
       requestCert: true,
       rejectUnauthorized: false,
-      // Session resumption would skip the certificate check.
+      // Disable session tickets, because a resumed session would skip the certificate check.
       secureOptions: constants.SSL_OP_NO_TICKET,
     } as const;
   }
@@ -192,8 +192,8 @@ function loadOptions(source: TlsSource): TlsOptions {
 }
 
 /**
- * Matches one name. Node JSON-quotes names that contain a comma or a quote; ignoring the quotes
- * would let one crafted name pass for several.
+ * Matches one subject alternative name. Node JSON-quotes names that contain a comma or a quote. If
+ * the pattern ignored these quotes, one crafted name could be read as several.
  */
 const altNamePattern = /(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,"]*)/uy;
 

@@ -16,7 +16,7 @@ export interface TlsOptions {
 
 type Part = keyof TlsOptions;
 
-/** The paths from which options were read, for messages. */
+/** Maps loaded options to the paths of their files, so that error messages can name the files. */
 const pathsByOptions = new WeakMap<TlsOptions, TlsOptions>();
 
 /** Returns a source that reads PEM files, so that replaced files take effect without a restart. */
@@ -31,7 +31,8 @@ export function tlsFiles(paths: TlsOptions): () => TlsOptions {
 }
 
 function readPem(path: string): string {
-  // Concatenating files without a final line end puts two markers on one line.
+  // Split PEM markers that share a line. That happens when files without a final newline are
+  // concatenated.
   const text = readSecretFile(path).replaceAll(/-----\uFEFF?-----BEGIN/gu, '-----\n-----BEGIN');
   return text === '' ? '' : `${text}\n`;
 }
@@ -43,7 +44,7 @@ const partNames = {
   clientCa: 'the client CA',
 } as const;
 
-/** Returns the subject of a message, such as `the key in s1.key`. */
+/** Names a part of the options for an error message, such as `the key in s1.key`. */
 export function describePart(options: TlsOptions, part: Part): string {
   const path = pathsByOptions.get(options)?.[part];
   return path === undefined ? partNames[part] : `${partNames[part]} in ${path}`;
@@ -105,7 +106,8 @@ function formatError(options: TlsOptions, part: Part): Error {
 /** Explains why a text yields no key or no certificate. */
 function describeFormat(text: string, isKey: boolean): string {
   if (text.trim() === '') return 'is empty';
-  // DER opens with a sequence, whose tag is the digit 0, and then a length and another tag.
+  // Detect the binary DER format. It starts with the SEQUENCE tag, which reads as the character
+  // `0`, followed by a length and another tag.
   if (/^0.{0,3}[\p{Cc}\uFFFD]/su.test(text)) {
     const command = `openssl ${isKey ? 'pkey' : 'x509'} -inform DER`;
     return `is binary (DER or PKCS #12), not PEM; convert it with "${command}" or "openssl pkcs12"`;
@@ -124,8 +126,9 @@ function isTruncated(text: string): boolean {
 }
 
 /**
- * Returns the defects that TLS does not notice until it connects, as messages by kind. Some setups
- * work in spite of one: a client may have a token, and peers may trust other CAs than this side.
+ * Finds the defects that TLS would not notice until it connects, and returns a message for each
+ * kind. Some setups work despite a defect: a client may have a token, and peers may trust different
+ * CAs than this side does.
  */
 export function findDefects(material: TlsMaterial, isServer: boolean): ReadonlyMap<string, string> {
   const { options, chain, serverCas, clientCas } = material;
@@ -151,14 +154,17 @@ export function findDefects(material: TlsMaterial, isServer: boolean): ReadonlyM
   const cause = `is not signed by ${describePart(options, 'ca')}`;
   const hint = 'or a certificate in between is missing or expired';
   add('issuer', 'cert', !isTrusted(own, issuers, serverCas) && `${cause}, ${hint}`);
-  // A certificate without the extension may be used for anything.
+  // A certificate without the extended key usage extension may be used for anything.
   const usages = (own.keyUsage as readonly string[] | undefined) ?? tlsUsages;
   const lacksUsage = tlsUsages.some((usage) => !usages.includes(usage));
   add('usage', 'cert', lacksUsage && 'needs the extended key usages serverAuth and clientAuth');
   return defects;
 }
 
-/** The object ids of serverAuth and clientAuth. A server both listens and dials. */
+/**
+ * The object ids of the key usages serverAuth and clientAuth. A server needs both, because it
+ * listens and dials.
+ */
 const tlsUsages = ['1.3.6.1.5.5.7.3.1', '1.3.6.1.5.5.7.3.2'];
 
 function validatePeriod({ validFrom, validTo }: X509Certificate): string | undefined {
@@ -181,7 +187,9 @@ function isTrusted(
   });
 }
 
-/** Checks the direct issuer only, so intermediates must be included in `cas`. */
+/**
+ * Whether one of `cas` signed the certificate directly. Intermediates must be included in `cas`.
+ */
 export function isSignedBy(certificate: X509Certificate, cas: readonly X509Certificate[]): boolean {
   return cas.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
 }
