@@ -1,4 +1,7 @@
-/** Measures the CPU time of a follower's machine and stepper for a one-entry AppendEntries. */
+/**
+ * Measures the CPU time that a follower's statechart needs to handle a one-entry AppendEntries,
+ * including the stepper that runs it.
+ */
 import { firstEntry } from '../actors/bootstrap.js';
 import { noSnapshot } from '../machines/context.js';
 import type { Entry } from '../machines/entry.js';
@@ -23,7 +26,10 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   return isMet;
 }
 
-/** Uses several short logs, as with compaction. With one huge log, garbage collection dominates. */
+/**
+ * Measures with several short logs, like those of a server that compacts. With one huge log,
+ * garbage collection would dominate the time.
+ */
 function measure(): number {
   let micros = 0;
   for (let log = 0; log < logCount; log++) micros += appendTo(newFollower());

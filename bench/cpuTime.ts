@@ -10,7 +10,10 @@ export function processCpuSeconds(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + secondsOf(pid), 0);
 }
 
-/** Parses user plus system time from /proc/<pid>/stat, whose name field may hold any character. */
+/**
+ * Parses user plus system time from /proc/<pid>/stat. The process name in that file may contain any
+ * character.
+ */
 export function parseCpuSeconds(stat: string): number {
   // The fields after the name start with field 3, the state.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

@@ -43,7 +43,10 @@ export async function run(print: (line: string) => void): Promise<boolean> {
   return true;
 }
 
-/** Runs a closed loop against the leader for `durationMs`, and returns commands per second. */
+/**
+ * Keeps a fixed number of commands in flight to the leader for `durationMs`, and returns commands
+ * per second.
+ */
 async function measureRate(
   cluster: Cluster<Command, Uint8Array>,
   outstanding: number,

@@ -13,7 +13,7 @@ import { formatNumber, type Print, tableLines } from './table.js';
 
 const rounds = 3;
 const seeds = [1, 2, 3, 4, 5];
-/** Three times Porcupine's time. */
+/** The target time: three times what the Porcupine checker needs for a history of this size. */
 const targetMs = 450;
 
 interface HistoryCase {

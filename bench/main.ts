@@ -16,7 +16,10 @@ import { run as restart } from './size/restart.js';
 import { run as stackSize } from './size/stackSize.js';
 import { run as transactions } from './transactions/transactions.js';
 
-/** Prints its tables, and returns whether every target was met. Throws if the measurement fails. */
+/**
+ * A benchmark. It prints its tables, and returns whether every target was met. It throws if the
+ * measurement fails.
+ */
 type Benchmark = (print: (line: string) => void, size?: number) => Promise<boolean>;
 
 const benchmarks: Readonly<Record<string, Benchmark>> = {
@@ -62,5 +65,5 @@ function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-// No top-level await: Node 20 reports an unsettled one as a mere warning.
+// Avoid top-level await: if its promise never settles, Node 20 reports only a warning.
 void main(process.argv.slice(2)).then((exitCode) => process.exit(exitCode));

@@ -7,7 +7,7 @@ export interface PlotTheme {
   readonly rule: string;
   /** The acknowledgement histogram. */
   readonly histogram: string;
-  /** The kill marker and the gap's label. */
+  /** The colour of the kill marker, and of the label for the time without acknowledgements. */
   readonly kill: string;
   readonly gap: string;
   /** The marker for a completed recovery. */

@@ -20,7 +20,10 @@ import type { MergeOptions } from './simulator/merge.js';
 import type { ReplayOptions } from './simulator/replay.js';
 import type { SimulateOptions } from './simulator/simulate.js';
 
-/** Injected into the parser, so that it can be loaded and tested without the implementations. */
+/**
+ * The implementations of the commands. They are injected into the parser, so that the parser can be
+ * loaded and tested without them.
+ */
 export interface Actions {
   start(options: StartOptions): Promise<void>;
   init(options: InitOptions): Promise<void>;

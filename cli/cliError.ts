@@ -1,11 +1,14 @@
 /** User-facing errors of the CLI: a one-line message and an exit code. */
 import { oneLine } from '../actors/oneLine.js';
 
-/** Messages are truncated to this length. The CLI's own fit: they hold at most a few paths. */
+/**
+ * Longer messages are truncated. The CLI's own messages are shorter than this, since they contain
+ * at most a few paths.
+ */
 const messageCharsMax = 1000;
 
 interface CliErrorOptions extends ErrorOptions {
-  /** Default: 1. */
+  /** The exit code of the process. Default: 1. */
   readonly exitCode?: number;
 }
 

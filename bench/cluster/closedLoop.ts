@@ -1,6 +1,7 @@
 /**
  * A closed-loop load generator over TCP: each response triggers the next request, so a fixed number
- * of operations is always in flight. Requests triggered by one read are sent in one write.
+ * of operations is always in flight. When one socket read yields several responses, the next
+ * requests are sent in one write.
  */
 import { connect, type Socket } from 'node:net';
 import { percentile } from '../percentile.js';
@@ -55,13 +56,16 @@ export interface LoadProtocol {
    */
   encodeRequests(count: number, nowMs: number): { bytes: Uint8Array; count: number };
   /**
-   * Calls `onResponse` with the start time of each request that `chunk` completes, and returns any
-   * control frames to send. Throws if an operation failed. `chunk` is overwritten afterwards.
+   * Parses a received chunk. For each response that it completes, calls `onResponse` with the start
+   * time of the request. Returns any control frames to send, and throws if an operation failed. The
+   * caller overwrites `chunk` afterwards.
    */
   receive(chunk: Uint8Array, onResponse: (startMs: number) => void): Uint8Array | undefined;
 }
 
-/** Opens `connections` to a loopback port, and divides `outstanding` evenly among them. */
+/**
+ * Opens connections to a loopback port, and divides the `outstanding` operations evenly among them.
+ */
 export async function openClosedLoop(
   port: number,
   connections: number,

@@ -63,7 +63,10 @@ export async function run(print: Print): Promise<boolean> {
   return missedTargets.length === 0;
 }
 
-/** Runs all workloads. Returns a line for each target that `subject` misses against `baseline`. */
+/**
+ * Runs all workloads on both systems. Returns a message for each target that `subject` misses,
+ * relative to `baseline`.
+ */
 async function compareContenders(
   subject: Contender,
   baseline: Contender,
@@ -135,7 +138,7 @@ function printRatios(
 const majority = 2;
 /** Number of sequential writes whose syncs are traced. */
 const tracedWriteCount = 200;
-/** Duration of writing before the servers are killed. */
+/** How long the crash check writes before it kills the servers. */
 const killDelayMs = 1000;
 /** Maximum number of writes, in case killing the servers is delayed. */
 const writesBeforeKillMax = 10_000;

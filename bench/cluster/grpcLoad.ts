@@ -1,6 +1,7 @@
 /**
- * Load generator for etcd's KV service: pre-encoded gRPC calls over a subset of HTTP/2 (RFC 9113,
- * RFC 7541). It shares CPUs with the servers, and `node:http2` costs several times as much.
+ * Load generator for etcd's KV service. It sends pre-encoded gRPC calls over a subset of HTTP/2
+ * (RFC 9113, RFC 7541). It avoids `node:http2`, which would take several times as much of the CPU
+ * time that the generator shares with the servers.
  */
 import { type Load, type LoadGenerator, type LoadProtocol, openClosedLoop } from './closedLoop.js';
 import { concatenate, putRequest, rangeRequest } from './grpcMessage.js';
@@ -77,7 +78,10 @@ export function firstHeaderBlock(path: string, authority: string): Uint8Array {
   ]);
 }
 
-/** Encodes the same headers as references to the dynamic table, whose newest entry has index 62. */
+/**
+ * Encodes the headers of later calls as references to the HPACK dynamic table, whose newest entry
+ * has index 62.
+ */
 export function repeatedHeaderBlock(): Uint8Array {
   const references = Uint8Array.of(0x80 | 65, 0x80 | 64, 0x80 | 63, 0x80 | 62);
   return concatenate([methodPost, schemeHttp, references]);
@@ -97,7 +101,10 @@ export type OnFrame = (
 export class FrameScanner {
   #partialFrame = new Uint8Array(0);
 
-  /** `chunk` may be overwritten afterwards. Throws if a frame exceeds the maximum size. */
+  /**
+   * Reports each frame that `chunk` completes. The caller may overwrite `chunk` afterwards. Throws
+   * if a frame exceeds the maximum size.
+   */
   scan(chunk: Uint8Array, onFrame: OnFrame): void {
     const bytes =
       this.#partialFrame.length === 0 ? chunk : concatenate([this.#partialFrame, chunk]);
@@ -260,8 +267,8 @@ class GrpcProtocol implements LoadProtocol {
   }
 
   /**
-   * Detects a failed call by its missing message, because the status is in compressed headers,
-   * which are not decoded.
+   * Handles the end of a call. A call counts as failed if it returned no message. Its status cannot
+   * be used, because that is in compressed headers, which this client does not decode.
    */
   #onStreamEnd(streamId: number, onResponse: (beganMs: number) => void): void {
     if (streamId === openingStreamId) return;

@@ -1,4 +1,4 @@
-/** The systems that the cluster benchmark compares, and the measurement of their performance. */
+/** Sets up the systems that the cluster benchmark compares, and measures their performance. */
 
 import { maxOf, minOf } from '../../machines/arrays.js';
 import { machineCpuSeconds, processCpuSeconds } from '../cpuTime.js';
@@ -147,9 +147,9 @@ export interface RatioTarget extends Workload {
 
 export interface Comparison {
   readonly target: RatioTarget;
-  /** Ratio of operations per second. */
+  /** The subject's operations per second, divided by the baseline's. */
   readonly throughputRatio: number;
-  /** Ratio of operations per second of server CPU time. */
+  /** The subject's operations per second of server CPU time, divided by the baseline's. */
   readonly cpuEfficiencyRatio: number;
   /** An error message, set if either ratio is below the target. */
   readonly missed: string | undefined;

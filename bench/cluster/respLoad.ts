@@ -7,7 +7,7 @@ import { benchValue, type OperationKind, RequestBlock, valueBytes } from './work
 
 const replyTimeoutMs = 5000;
 
-/** Sends one command at a time. */
+/** A Redis client that sends one command at a time. */
 export class RespClient {
   readonly #socket: Socket;
   readonly #scanner = new ReplyScanner();

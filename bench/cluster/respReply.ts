@@ -6,7 +6,7 @@ export type RespReply =
   | { readonly type: 'status' | 'error' | 'integer'; readonly text: string }
   | { readonly type: 'bulk'; readonly bytes: Uint8Array }
   | { readonly type: 'null' }
-  /** The elements are not decoded. */
+  /** An array reply. Its elements are not decoded. */
   | { readonly type: 'array' };
 
 const minus = 45;

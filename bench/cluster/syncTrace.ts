@@ -32,7 +32,10 @@ function isWithin(inner: Interval, outer: Interval): boolean {
   return inner.startMs >= outer.startMs - toleranceMs && inner.endMs <= outer.endMs + toleranceMs;
 }
 
-/** Number of clock ticks to sample. One is not enough: a preempted process sees a tick late. */
+/**
+ * Number of `Date.now()` ticks to sample. One is not enough, because the process may be preempted
+ * and notice that tick late.
+ */
 const clockSampleCount = 10;
 
 /**

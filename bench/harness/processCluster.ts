@@ -1,4 +1,7 @@
-/** Base class of the benchmarks' clusters: one process per server, with start, kill and suspend. */
+/**
+ * Base class of the benchmarks' clusters. It runs one process per server, and can start, kill and
+ * suspend these processes.
+ */
 import {
   ClusterPoller,
   type ClusterStatus,
@@ -15,7 +18,10 @@ const lagEntriesMax = 8;
 /** Identifies a server of a cluster; the first is 0. */
 export type ServerIndex = number;
 
-/** Subclasses define how a server is spawned. Every wait rejects if a member exits on its own. */
+/**
+ * A cluster of server processes. Subclasses define how a server is spawned. Every method that waits
+ * for the cluster rejects if a member exits on its own.
+ */
 export abstract class ProcessCluster {
   /** The port on which each server accepts clients, by server index. */
   readonly clientPorts: readonly number[];
@@ -102,7 +108,7 @@ export abstract class ProcessCluster {
     return this.#processes.get(server);
   }
 
-  /** Waits until a majority follows one leader, and returns its status. */
+  /** Waits until a majority follows one leader, and returns the leader's status. */
   leader(): Promise<ServerStatus> {
     return this.#poller.leader();
   }
@@ -112,7 +118,7 @@ export abstract class ProcessCluster {
     return this.clientPorts[serverIndexOf((await this.leader()).id)]!;
   }
 
-  /** Waits until all members have caught up with one leader, and returns its status. */
+  /** Waits until all members have caught up with one leader, and returns the leader's status. */
   caughtUp(): Promise<ServerStatus> {
     return this.#poller.caughtUp(lagEntriesMax);
   }

@@ -14,7 +14,10 @@ import { summaryLines } from './summary.js';
 import { runTrial } from './trial.js';
 import { verifyOutages, verifyReadings } from './verify.js';
 
-/** Returns a line for each violated guarantee. Data and logs go under `folder`. */
+/**
+ * Runs the scenario, and returns a message for each violated guarantee. Data and logs go under
+ * `folder`.
+ */
 export async function runFaults(options: KillOptions, folder: string, print: Print) {
   mkdirSync(folder);
   const cluster = await RaftchartCluster.create(folder);

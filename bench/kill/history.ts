@@ -3,7 +3,10 @@ import type { AppendOutcome } from './appending/appender.js';
 
 /** One append of a tag to a key. */
 export interface SentTag {
-  /** Unique, and ends in a semicolon, so that a value can be split into its tags. */
+  /**
+   * The appended string. It is unique and ends in a semicolon, so a value can be split into its
+   * tags.
+   */
   readonly tag: string;
   readonly key: string;
   readonly sentMs: number;

@@ -2,7 +2,10 @@
 import { type ParseArgsConfig, parseArgs } from 'node:util';
 import { type CaseName, killCases } from './cases/killCases.js';
 
-/** A scenario: every fault, membership changes, slot moves, or one adverse-condition case. */
+/**
+ * The name of a scenario: `faults` injects every fault, `members` changes the membership, `shards`
+ * moves slots, and each case kills leaders under one adverse condition.
+ */
 export type ScenarioName = 'faults' | 'members' | 'shards' | CaseName;
 
 const scenarioNames: readonly ScenarioName[] = [
@@ -25,7 +28,7 @@ export interface KillOptions {
   readonly seconds: number;
   /** How long membership changes or slot moves continue while servers are being killed. */
   readonly changeSeconds: number;
-  /** Seeds the choice of keys, of followers and of the delays between rounds. */
+  /** The seed for the random choice of keys, followers and delays between rounds. */
   readonly seed: number;
   /** Delay between a response and the connection's next request. */
   readonly pauseMs: number;

@@ -33,7 +33,7 @@ import { type KillOptions, parseOptions, type ScenarioName, usage } from './kill
 import { runMembers } from './members/membersRun.js';
 import { runShards } from './shards/shardsRun.js';
 
-/** Returns a line for each violated guarantee. */
+/** Runs one scenario, and returns a message for each violated guarantee. */
 async function runScenario(name: ScenarioName, options: KillOptions, folder: string) {
   const scenarioFolder = join(folder, name);
   if (name === 'faults') return runFaults(options, scenarioFolder, print);
@@ -80,5 +80,5 @@ function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-// No top-level await: Node 20 reports an unsettled one as a mere warning.
+// Avoid top-level await: if its promise never settles, Node 20 reports only a warning.
 void main(process.argv.slice(2)).then((exitCode) => process.exit(exitCode));

@@ -4,7 +4,7 @@ import { draw } from '../../sim/random.js';
 import type { ProcessCluster } from '../harness/processCluster.js';
 import { randomStreams } from './randomStreams.js';
 
-/** Long enough for a killed server to recover, so that a majority stays up. */
+/** The time between kills. It lets a killed server recover first, so that a majority stays up. */
 const killIntervalMs = 5_000;
 const stopPollMs = 100;
 

@@ -20,7 +20,7 @@ export interface KillRow {
   readonly counts: readonly number[];
   /** The longest interval without an acknowledgement. */
   readonly gap: Gap;
-  /** When the killed server had restarted and caught up. */
+  /** The time at which the killed server had restarted and caught up. */
   readonly wholeMs: number;
   /** The leaders before and after the kill. */
   readonly leaders: readonly [string, string];
@@ -54,7 +54,10 @@ export function parseRows(text: string): readonly KillRow[] {
   return lines.map((line) => JSON.parse(line) as KillRow);
 }
 
-/** Returns the number of bins in a row, which ends when the next round begins. */
+/**
+ * Returns the number of histogram bins in a row. The row is cut short if the next round begins
+ * within its time window.
+ */
 function binCount(endedMs: number): number {
   return Math.floor((beforeMs + Math.min(endedMs, afterMs)) / binMs);
 }
@@ -76,7 +79,8 @@ const pixelsPerMs = (width - marginLeft - marginRight) / (beforeMs + afterMs);
 /** Returns a self-contained SVG, without external fonts, scripts or images. */
 export function plotKills(kills: readonly KillRow[], theme: PlotTheme): string {
   const counts = kills.flatMap((kill) => kill.counts);
-  // Clips the top 1 % of the counts, which would flatten the rest.
+  // Scale the plot to the 99th percentile, since the highest counts would make the others look
+  // flat.
   const countMax = Math.max(1, percentile(Float64Array.from(counts).sort(), 99));
   const height = marginTop + kills.length * rowHeight + marginBottom;
   const { title, figures } = captionsOf(kills);
@@ -137,7 +141,9 @@ function drawRow(kill: KillRow, countMax: number, baselineY: number): string[] {
   ];
 }
 
-/** Outlines the histogram, clipped at `countMax`. Integer units keep the path short. */
+/**
+ * Returns the SVG path of the histogram, clipped at `countMax`. Integer units keep the path short.
+ */
 function histogramPath(counts: readonly number[], countMax: number): string {
   let path = 'M0 0';
   let [level, runLength] = [0, 0];

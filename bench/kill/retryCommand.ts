@@ -1,4 +1,7 @@
-/** Runs an administrative `raftchart` command, and retries it while servers are killed. */
+/**
+ * Runs an administrative `raftchart` command, and retries it on failure, since servers are being
+ * killed at the same time.
+ */
 import { join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
 import { spawnRaftchart } from '../harness/processes.js';

@@ -1,6 +1,6 @@
 /**
- * Plans the rounds of a trial (one fault each), finds their gaps in acknowledgements, and checks
- * those gaps against limits.
+ * Plans the rounds of a trial, each of which injects one fault. Afterwards finds each round's gaps
+ * (times without an acknowledgement), and checks them against limits.
  */
 import { defaultSettings } from '../../machines/settings.js';
 import { draw } from '../../sim/random.js';
@@ -45,7 +45,10 @@ export interface PlannedRound {
   readonly follower: number;
 }
 
-/** A completed round, from its fault to the next. Times are on the history's clock. */
+/**
+ * A completed round, which lasts from its fault until the next one. Times come from the clock of
+ * the append history.
+ */
 export interface Round extends PlannedRound {
   /** The time just before the fault's first signal was sent. */
   readonly beganMs: number;
@@ -58,7 +61,10 @@ export interface Round extends PlannedRound {
   readonly outage?: Outage;
   /** When all servers had caught up. */
   readonly recoveredMs: number;
-  /** The load generator's longest event-loop stall, which may account for part of a gap. */
+  /**
+   * The load generator's longest event-loop stall, which may explain part of a pause in
+   * acknowledgements.
+   */
   readonly stallMs: number;
 }
 
@@ -92,25 +98,38 @@ export function plannedRounds({ rounds, repeats, seed }: RoundPlanOptions): Plan
   }));
 }
 
-/** Shorter gaps are reported only if they are the longest of their round. */
+/**
+ * The minimum length of a reported gap in acknowledgements. A shorter gap is reported only if it is
+ * the longest of its round.
+ */
 export const reportedMsMin = 100;
-/** Limit for the median gap of the rounds that remove the leader. */
+/**
+ * Limit for the median gap in acknowledgements, over the rounds that kill or suspend the leader.
+ */
 export const medianMsMax = 500;
-/** Limit for any gap: twice the maximum election timeout, plus a margin. */
+/**
+ * Limit for a single gap in acknowledgements: twice the maximum election timeout, plus a margin.
+ */
 export const longestMsMax = 2 * defaultSettings.electionTimeoutMaxMs + 200;
 
 export interface RoundGaps {
   readonly round: Round;
   readonly longest: Gap;
-  /** The round's gaps of at least `reportedMsMin`, in order. */
+  /** The round's gaps in acknowledgements that lasted at least `reportedMsMin`, in order. */
   readonly reported: readonly Gap[];
 }
 
-/** Only these faults have gap limits. The others remove the majority, which causes long gaps. */
+/**
+ * The faults whose gaps in acknowledgements are checked against limits. The other faults take down
+ * a majority, so long gaps are expected.
+ */
 const leaderFaults: ReadonlySet<ProcessFault> = new Set(['kill leader', 'stop leader']);
 const boundedFaults: ReadonlySet<ProcessFault> = new Set([...leaderFaults, 'stop follower']);
 
-/** Returns the gaps that end in each round. `acknowledgedMs` must be ascending. */
+/**
+ * Returns, for each round, the gaps in acknowledgements that end in it. `acknowledgedMs` must be
+ * ascending.
+ */
 export function gapsOfRounds(
   rounds: readonly Round[],
   acknowledgedMs: readonly number[],
@@ -122,7 +141,10 @@ export function gapsOfRounds(
   }));
 }
 
-/** Returns the median gap of the rounds that removed the leader, if there were any. */
+/**
+ * Returns the median gap in acknowledgements over the rounds that killed or suspended the leader,
+ * if there were any.
+ */
 export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
   const gapsMs = gaps
     .filter(({ round }) => leaderFaults.has(round.fault))
@@ -130,7 +152,7 @@ export function medianGapMs(gaps: readonly RoundGaps[]): number | undefined {
   return gapsMs.length === 0 ? undefined : median(gapsMs);
 }
 
-/** Returns a line for each exceeded gap limit. */
+/** Checks the gaps in acknowledgements, and returns a message for each limit that they exceed. */
 export function verifyGaps(gaps: readonly RoundGaps[]): readonly string[] {
   const medianMs = medianGapMs(gaps) ?? 0;
   const tooLong = gaps.filter(

@@ -86,7 +86,7 @@ function gapRows(gaps: readonly RoundGaps[]): string[][] {
   });
 }
 
-/** Returns a line for each round with more than one reportable gap. */
+/** Returns a line for each round in which acknowledgements paused noticeably more than once. */
 function multipleGapLines(gaps: readonly RoundGaps[]): string[] {
   const lines = gaps
     .filter(({ reported }) => reported.length > 1)

@@ -59,8 +59,8 @@ export async function runTrial(
 }
 
 /**
- * Minimum time without a leader. It exceeds the 5 s after which a server without a leader rejects
- * requests as *not done*.
+ * Minimum time for which a fault keeps the cluster leaderless. It exceeds the 5 s after which a
+ * server without a leader rejects requests as *not done*.
  */
 const leaderlessMsMin = 6_000;
 
@@ -75,8 +75,8 @@ export interface FaultContext {
 }
 
 /**
- * A function for each fault that injects it, and then restarts or resumes the affected servers. If
- * the fault keeps a majority down, the function returns that interval.
+ * Maps each fault to a function that injects it and then restarts or resumes the affected servers.
+ * If the fault keeps a majority down, the function returns the interval of that outage.
  */
 const faultInjectors: Readonly<
   Record<ProcessFault, (context: FaultContext) => Promise<Outage | undefined>>
@@ -142,7 +142,7 @@ const cooldownMs = 500;
 export interface RoundContext {
   readonly cluster: ProcessCluster;
   readonly workers: Workers;
-  /** The history's clock. */
+  /** Returns the current time on the clock of the append history. */
   readonly nowMs: () => number;
   /** Called when a round ends. */
   readonly onRound: (round: Round) => void;

@@ -24,7 +24,10 @@ interface TagOccurrence {
   readonly end: number;
 }
 
-/** Returns the guarantees that `values` violates. A tag of unknown outcome occurs at most once. */
+/**
+ * Checks the appended strings (tags) in `values`, and returns the violated guarantees. A tag whose
+ * append has an unknown outcome may occur at most once.
+ */
 export function verifyTags(
   sent: readonly SentTag[],
   values: ReadonlyMap<string, string>,
@@ -82,7 +85,7 @@ function duplicatesIn(occurrences: readonly TagOccurrence[]): TagOccurrence[] {
   });
 }
 
-/** APPEND returns the new length of the value, so the tag must end at that offset. */
+/** Checks that a tag ends at the offset that its APPEND returned as the value's new length. */
 function checkReturnedLength({ end }: TagOccurrence, sent: SentTag | undefined): string[] {
   if (sent?.outcome.type !== 'done') return [];
   const { length = end } = sent.outcome;
@@ -129,8 +132,8 @@ export function violationLine(guarantee: string, cases: readonly string[]): stri
 }
 
 /**
- * How long into an outage an acknowledgement is still tolerated. One that was sent just before the
- * outage can wait in a socket while the event loop is busy.
+ * How long after the start of an outage an acknowledgement is still tolerated. An acknowledgement
+ * that was sent just before the outage can wait in a socket while the event loop is busy.
  */
 export const graceMs = 500;
 
@@ -158,14 +161,15 @@ function isAcknowledgedDuring({ sentMs, settledMs, outcome }: SentTag, { fromMs,
 
 /** All values, as read through one server. */
 export interface Reading {
-  /** Names the server and the leader at the time. */
+  /** Describes which server was read from, and which server was the leader at the time. */
   readonly source: string;
   readonly values: ReadonlyMap<string, string>;
 }
 
 /**
- * Returns a line for each guarantee that a reading violates. A later reading may only extend an
- * earlier one, which happens when an append with unknown outcome commits late.
+ * Returns a message for each guarantee that the values read violate. A value that is read later may
+ * differ from an earlier one only by being longer. That happens when an append with unknown outcome
+ * commits late.
  */
 export function verifyReadings(sent: readonly SentTag[], readings: readonly Reading[]): string[] {
   return readings.flatMap((reading, index) => {

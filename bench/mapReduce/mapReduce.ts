@@ -1,8 +1,8 @@
 /**
- * Measures word count on generated text (500 MB, or the size argument in MB). It compares
- * `mapreduce run` with one and two workers, for the built-in app and a naive one, against `tr |
- * sort | uniq -c` and a plain Node process. All must produce the same counts. The best round of
- * each counts, since noise only adds time.
+ * Measures word count on generated text (500 MB, or the size argument in MB). It runs `mapreduce
+ * run` with one and two workers, for the built-in app and a naive one. The baselines are `tr | sort
+ * | uniq -c` and a plain Node process. All must produce the same counts. Only the fastest round of
+ * each is used, since noise only adds time.
  */
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -28,7 +28,7 @@ export async function run(print: Print, megabytes = defaultMegabytes) {
   print(
     `Word count over ${formatNumber(megabytes)} MB of generated text, best of ${rounds} rounds`,
   );
-  // Flushes the generated file, whose writeback would slow down the first contenders.
+  // Flush the generated file to disk now, or its writeback would slow down the first measurements.
   execFileSync('sync');
   const naiveApp = fileURLToPath(new URL('wordCountInFourLines.js', import.meta.url));
   const jobs = ['wordCount', naiveApp].flatMap((app) =>
@@ -73,7 +73,7 @@ function bestOf(contenders: readonly (() => TimedRun)[]): TimedRun[] {
 interface TimedRun {
   readonly title: string;
   readonly seconds: number;
-  /** One `word count` pair per line, sorted. */
+  /** The output: one line per word with its count, sorted. */
   readonly counts: string;
 }
 

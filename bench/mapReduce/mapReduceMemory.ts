@@ -18,7 +18,10 @@ import { type MemoryPoint, plotMemory } from './plotMemory.js';
 const inputSizesMb = [1, 10, 100, 500, 1_000, 2_000];
 const picturePath = 'docs/pictures/mapreduce-memory.svg';
 
-/** A worker's memory limit: the default --memory-bytes plus the overhead in docs/mapreduce.md. */
+/**
+ * A worker's memory limit: the default of --memory-bytes plus the overhead that docs/mapreduce.md
+ * states.
+ */
 const limitMb = 67 + 160;
 
 const apps = [
@@ -117,7 +120,7 @@ function childrenOf(pid: number): readonly number[] {
   return (readProcFile(`/proc/${pid}/task/${pid}/children`).match(/\d+/gu) ?? []).map(Number);
 }
 
-/** Returns an empty string if the process has exited. */
+/** Reads a file under /proc. Returns an empty string if its process has exited. */
 function readProcFile(path: string): string {
   try {
     return readFileSync(path, 'utf8');

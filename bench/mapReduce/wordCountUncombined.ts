@@ -1,4 +1,6 @@
-/** Word count without `combine`. It emits a pair per word, which maximizes spilling. */
+/**
+ * Word count without `combine`. It emits a pair per word, which maximizes the data spilled to disk.
+ */
 import type { MapReduceApp } from '../../services/mapReduce/job/app.js';
 
 export const wordCountUncombined: MapReduceApp<number> = {

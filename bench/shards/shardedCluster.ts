@@ -13,7 +13,10 @@ import type { RaftchartCluster } from '../harness/raftchartCluster.js';
 
 const settleTimeoutMs = 60_000;
 
-/** Returns the groups once each owns its planned slots and leaders are spread over processes. */
+/**
+ * Waits until each group owns its planned slots and the leaders are spread over the processes.
+ * Returns the groups.
+ */
 export function settledGroups(cluster: RaftchartCluster): Promise<readonly ShardGroupReport[]> {
   const { clientPorts, groups: groupCount } = cluster;
   return waitFor('slots and leaders to settle', settleTimeoutMs, async () => {
@@ -40,7 +43,10 @@ export function leaderPort(cluster: RaftchartCluster, group: ShardGroupReport): 
   return cluster.clientPorts[serverIndexOf(group.leaderId!)]!;
 }
 
-/** Prepares a slot move, untimed. Returns a function that performs it and gives its time in ms. */
+/**
+ * Prepares a slot move outside the measured time. Returns a function that performs the move and
+ * returns its duration in ms.
+ */
 export async function prepareMove(
   cluster: RaftchartCluster,
   move: Omit<Extract<ShardsEvent, { type: 'move' }>, 'type'>,
@@ -56,8 +62,9 @@ export async function prepareMove(
 }
 
 /**
- * Changes the plan, waits until it is carried out, and returns the groups. Each poll queries all
- * groups and takes CPU from the measurement, so polling starts only after `waitUntilNearlyDone`.
+ * Changes the shard plan, waits until the change is carried out, and returns the groups. Each poll
+ * queries all groups and takes CPU from the measurement, so polling starts only after
+ * `waitUntilNearlyDone`.
  */
 export async function applyPlanChange(
   cluster: RaftchartCluster,
@@ -74,7 +81,10 @@ export async function applyPlanChange(
   });
 }
 
-/** Waits until the process serves the key's slot. Until then it replies `MOVED`, which is cheap. */
+/**
+ * Waits until the process serves the key's slot. Polling for this is cheap, because until then the
+ * process only replies `MOVED`.
+ */
 function waitUntilServed(port: number, key: string): Promise<void> {
   return withClient(port, async (client) => {
     await client.command('READONLY');

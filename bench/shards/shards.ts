@@ -1,4 +1,7 @@
-/** Benchmarks sharding: throughput of several groups, cost of a move, and size of a rebalance. */
+/**
+ * Benchmarks sharding. Measures the throughput of several groups, the cost of moving slots, and how
+ * many slots a rebalance moves.
+ */
 import { sleep } from '../../cli/polling.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { ShardGroupReport } from '../../services/kv/hosting/shardsReport.js';
@@ -41,7 +44,7 @@ export async function run(print: Print): Promise<boolean> {
 
 const movedSlotsMax = Math.ceil(slotCount / 3);
 
-/** Removes the third group and adds it again. Returns a line if too many slots move. */
+/** Removes the third group and adds it again. Returns a failure message if too many slots move. */
 async function measureJoin(cluster: RaftchartCluster, print: Print): Promise<string[]> {
   const { name, servers } = (await settledGroups(cluster)).at(-1)!;
   const before = await applyPlanChange(cluster, { type: 'leave', groups: [name] });
@@ -56,7 +59,9 @@ async function measureJoin(cluster: RaftchartCluster, print: Print): Promise<str
   return moved <= movedSlotsMax ? [] : [`missed: a join moves ${moved} slots`];
 }
 
-/** `ratioMin`: regression threshold for the throughput of three groups relative to one. */
+/**
+ * The workloads. `ratioMin` is the lowest acceptable throughput of three groups relative to one.
+ */
 const workloads = [
   { outstanding: 64, ratioMin: 0.65 },
   { outstanding: 256, ratioMin: 0.8 },
@@ -123,7 +128,10 @@ function keysOf({ ranges }: Pick<ShardGroupReport, 'ranges'>): readonly string[]
   });
 }
 
-/** Divides `outstanding` evenly among the groups' leaders, as a cluster-aware client would. */
+/**
+ * Opens a load that divides the `outstanding` requests evenly among the groups' leaders, as a
+ * cluster-aware client would.
+ */
 async function openGroupLoad(cluster: RaftchartCluster, outstanding: number): Promise<Load> {
   const groups = await settledGroups(cluster);
   const loads: Load[] = [];
@@ -141,13 +149,14 @@ async function openGroupLoad(cluster: RaftchartCluster, outstanding: number): Pr
   };
 }
 
-/** Combines the results of concurrent loads. Latencies are those of the slowest. */
+/** Combines the results of concurrent loads. The latencies are those of the slowest load. */
 function combineResults(results: readonly LoadResult[]): LoadResult {
   const largest = (field: keyof LoadResult) => maxOf(results.map((result) => result[field]));
   return {
     operations: results.reduce((sum, { operations }) => sum + operations, 0),
     seconds: largest('seconds'),
-    // All loads run in this process, so each reports the CPU time of all.
+    // All loads run in this process, so each one reports the same total CPU time. Do not add them
+    // up.
     cpuSeconds: largest('cpuSeconds'),
     p50Ms: largest('p50Ms'),
     p99Ms: largest('p99Ms'),
@@ -155,7 +164,7 @@ function combineResults(results: readonly LoadResult[]): LoadResult {
 }
 
 const movingKeyCount = 100_000;
-/** These slots do not move, and receive the concurrent writes. */
+/** The slots that do not move. The writes that run during a move go to these slots. */
 const stationarySlots = { first: 12_288, last: slotCount - 1 };
 const movingSlots = { first: 0, last: stationarySlots.first - 1 };
 const outstanding = 16;
@@ -167,7 +176,10 @@ const baselineMs = 1_000;
  */
 const [speedupMin, downtimePercentMax] = [1.8, 5];
 
-/** Number of timed moves after the warm-up move. As many more are probed for unavailability. */
+/**
+ * Number of timed moves after the warm-up move. The same number of untimed moves measures how long
+ * keys are unavailable.
+ */
 const repeats = 4;
 
 /** Performs a move, and resolves with its duration in ms. */
@@ -203,7 +215,7 @@ async function measureMove(cluster: RaftchartCluster, print: Print): Promise<str
     const moves: MoveResult[] = [];
     while (moves.length <= repeats)
       moves.push(await timeMove(load, bytes, writeMs, await nextMove()));
-    // The probes add load, so they run only during untimed moves.
+    // The availability probes add load, so they run only during moves that are not timed.
     const unavailableMs = await measureUnavailability(port, keys.slice(0, 32), load, nextMove);
     return report(moves, unavailableMs, writeMs, print);
   } finally {
@@ -310,7 +322,10 @@ class AvailabilityProbe {
     this.#loops = keys.map((key) => this.#probe(port, key));
   }
 
-  /** Returns the longest time between two responses since the last call, including probe pauses. */
+  /**
+   * Returns the longest time between two responses since the last call. This includes the probe's
+   * own pause between requests.
+   */
   takeLongestMs(): number {
     const longestMs = this.#longestMs;
     this.#longestMs = 0;

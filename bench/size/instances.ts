@@ -1,7 +1,8 @@
 /**
  * Benchmarks replicated statecharts with 100,000 turnstile instances (or the size argument), each
- * with a timer, on three servers in this process. Measures memory per instance, event time against
- * the instance count, snapshot cost, and the growth of a copy-on-write snapshot view.
+ * with a timer, on three servers in this process. Measures memory per instance, how the time per
+ * event depends on the instance count, snapshot cost, and the growth of a copy-on-write snapshot
+ * view.
  */
 import { assign, setup } from 'xstate';
 import type { MakeStateMachine } from '../../actors/applying/stateMachine.js';
@@ -16,7 +17,7 @@ const defaultInstances = 100_000;
 const serverCount = 3;
 const outstanding = 256;
 const instanceBytesMax = 1_200;
-/** Limit for the event time with all instances, relative to that with 1 % of them. */
+/** Maximum ratio of the time per event with all instances to the time with 1 % of the instances. */
 const slowdownMax = 1.5;
 /**
  * Limit for the memory that an open snapshot view holds after 1 % of the instances have changed, as

@@ -73,8 +73,8 @@ class LoadedStore {
   }
 
   /**
-   * Applies `count` SETs, a quarter of them to new keys. `withSnapshots` also reads one snapshot
-   * slice per tick, and starts a new snapshot when one ends.
+   * Applies `count` SETs, a quarter of them to new keys. If `withSnapshots` is true, also reads one
+   * snapshot slice per tick, and starts a new snapshot when one ends.
    */
   write(count: number, withSnapshots: boolean): Promise<LoopPauses> {
     let slices: Iterator<Uint8Array> | undefined;

@@ -47,12 +47,15 @@ export class MonitoredServer {
     this.#process = spawnNode([serverPath, JSON.stringify(this.options)], logPath);
   }
 
-  /** Returns the reports since the last start. */
+  /** Returns the reports that the process has printed since it was last started. */
   reports(): ServerReport[] {
     return parseReports(this.#process?.output() ?? '');
   }
 
-  /** Waits until `check` returns a value for the reports. Throws if the process exits first. */
+  /**
+   * Calls `check` on the process's reports until it returns a value. Throws if the process exits
+   * first.
+   */
   waitForReport<T>(
     description: string,
     check: (reports: readonly ServerReport[]) => T | undefined,
@@ -110,7 +113,9 @@ export class MonitoredServer {
   }
 }
 
-/** Waits until the servers have a leader and have applied its log, and returns the leader. */
+/**
+ * Waits until there is a leader and the servers have applied the leader's log. Returns the leader.
+ */
 export async function findLeader(servers: readonly MonitoredServer[]): Promise<MonitoredServer> {
   const statuses = async () =>
     servers.map((server) => {

@@ -1,5 +1,5 @@
 /**
- * The JSON reports that a server of the size benchmarks prints, and queries on them. Times are in
+ * Defines and analyzes the JSON reports that a server of the size benchmarks prints. Times are in
  * ms since the Unix epoch, so they are comparable between processes.
  */
 import type { Status } from '../../actors/observing/status.js';
@@ -44,7 +44,10 @@ export function parseReports(text: string): ServerReport[] {
 export interface LoopDelays {
   readonly p99: number;
   readonly longest: number;
-  /** The longest delay, capped by the CPU time used, to exclude time spent descheduled. */
+  /**
+   * The longest delay after capping each at the CPU time used during it. This excludes time in
+   * which the process was descheduled.
+   */
   readonly longestOnCpu: number;
 }
 
@@ -90,7 +93,7 @@ export function caughtUpMs(follower: Reports, leader: Reports): number | undefin
   return caughtUpReport?.atMs;
 }
 
-/** Returns whether a server led, in a single term, throughout [fromMs, toMs]. */
+/** Returns whether a server was the leader throughout [fromMs, toMs], without a change of term. */
 export function ledThroughout(reports: Reports, fromMs: number, toMs: number): boolean {
   const inRange = reports.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
   const terms = new Set(inRange.map(({ status }) => status.term));

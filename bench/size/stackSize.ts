@@ -1,7 +1,8 @@
 /**
  * Benchmarks three server processes with a million keys of 100 bytes (or the size argument).
- * Measures a snapshot under write load, and how an empty server catches up from compacted logs:
- * undisturbed, suspended during the installation, and killed during it.
+ * Measures a snapshot under write load, and how an empty server catches up when the others have
+ * compacted their logs. The catch-up runs three times: undisturbed, with the server suspended
+ * during the snapshot installation, and with the server killed during it.
  */
 import { cpSync, statSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -60,7 +61,7 @@ async function fill(servers: readonly MonitoredServer[], keys: number, print: Pr
   for (const server of running) await server.kill();
 }
 
-/** The load runs in slices of this length; between them it checks whether to stop. */
+/** The load runs for this long at a time, and then checks whether it should stop. */
 const sliceMs = 200;
 
 /** Throughput and latency of the writes in an interval. */
@@ -122,7 +123,7 @@ export class JoinTrial {
   readonly #load: Load;
   readonly #keys: number;
 
-  /** Starts the first two servers of `filled` on copies of their folders. */
+  /** Starts the first two of `filledServers` on copies of their folders. */
   static async start(
     filledServers: readonly MonitoredServer[],
     fault: InstallFault,
@@ -199,7 +200,10 @@ export class JoinTrial {
     return this.#printPauses(print, this.#servers, during);
   }
 
-  /** Starts the joiner and injects the fault. Returns the Unix time in ms at which it caught up. */
+  /**
+   * Starts the joining server and injects the fault. Returns the Unix time in ms at which the
+   * server caught up.
+   */
   async #startJoiner(): Promise<number> {
     const joiner = this.#joiner;
     joiner.start();
@@ -267,7 +271,7 @@ export class JoinTrial {
 function withCopiedFolder(server: MonitoredServer, name: string): MonitoredServer {
   const { folder, id } = server.options;
   const copy = join(dirname(dirname(folder)), name, id);
-  // A killed server leaves its lock behind, and a socket cannot be copied.
+  // Skip sockets, which cannot be copied. A killed server leaves the socket of its lock behind.
   cpSync(folder, copy, { recursive: true, filter: (path) => !statSync(path).isSocket() });
   const unlimited = Number.MAX_SAFE_INTEGER;
   const settings = { snapshotAfterBytes: unlimited, snapshotAfterEntries: unlimited };

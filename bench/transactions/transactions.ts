@@ -115,7 +115,10 @@ export class CrossGroupKeys {
     });
   }
 
-  /** Returns `key` and following keys, one from each of `groups` different groups. */
+  /**
+   * Returns `groups` keys that all belong to different groups: `key` itself, and keys that follow
+   * it.
+   */
   acrossGroups(key: string, groups: number): readonly string[] {
     if (groups > this.#groupCount) throw new RangeError(`there are ${this.#groupCount} groups`);
     const keyByGroup = new Map<number, string>();
@@ -183,7 +186,7 @@ function threeGroupReads(keys: CrossGroupKeys): WorkloadComparison {
       name: 'range',
       method: 'Range',
       encode: (key) => rangeToRequest(key, nextKey(key, 3)),
-      // A range at the end of the keys has fewer than three values, so require only one.
+      // A range that starts near the last key returns fewer than three values, so require only one.
       responseBytesMin: valueBytes,
     }),
   };

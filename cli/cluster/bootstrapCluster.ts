@@ -15,7 +15,7 @@ import {
 import { CliError, throwAsCliError } from '../cliError.js';
 import { type ClusterPlan, type PlannedServer, raftAddresses } from './clusterPlan.js';
 
-/** Inspects a server's folder without modifying it. Rejects with a {@link CliError}. */
+/** Inspects a server's folder without modifying it. Rejects with a {@link CliError} on failure. */
 export async function folderContent(folder: string): Promise<FolderContent> {
   return promisify(inspectFolder)(folder).catch(throwAsCliError);
 }
@@ -36,8 +36,9 @@ export function validateFolderOwner(
 }
 
 /**
- * Returns whether it bootstrapped a new cluster, and which servers have lost their data. Rejects
- * with a {@link CliError}, changing nothing, if the servers with data are not a majority.
+ * Bootstraps a new cluster if no server has data. Returns whether it did, and which servers have
+ * lost their data. If only a minority has data, changes nothing and rejects with a {@link
+ * CliError}.
  */
 export async function bootstrapCluster(
   plan: ClusterPlan,
@@ -102,7 +103,7 @@ function majorityLostMessage(
   );
 }
 
-/** Bootstraps all of `newServers`, or none. Rejects with a {@link CliError}. */
+/** Bootstraps either all of `newServers` or none. Rejects with a {@link CliError} on failure. */
 export async function bootstrapServers(
   plan: ClusterPlan,
   newServers = plan.servers,
@@ -117,8 +118,8 @@ export async function bootstrapServers(
       bootstrapped.push(server);
     }
   } catch (error) {
-    // Rolling back is safe, since no server has run. A folder without its identity file counts as
-    // empty, so the next start bootstraps all servers again.
+    // Roll back by deleting the identity files, which is safe since no server has run. A folder
+    // without that file counts as empty, so the next start bootstraps all servers again.
     for (const { folder } of bootstrapped) await unlink(join(folder, identityName));
     throwAsCliError(error);
   }

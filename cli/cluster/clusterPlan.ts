@@ -8,7 +8,7 @@ export interface PlannedServer {
   readonly id: ServerId;
   /** The port for Redis clients, on {@link loopback}. */
   readonly redisPort: number;
-  /** The port for the other servers, on {@link loopback}. */
+  /** The port on which the other servers connect to this one, on {@link loopback}. */
   readonly raftPort: number;
   readonly folder: string;
 }
@@ -72,7 +72,7 @@ export function nextServerId(usedIds: readonly ServerId[]): ServerId {
 
 /**
  * Returns the commands that replace each absent server with a new one. The new server takes over
- * the ports of the old one, so that clients and additional groups keep theirs.
+ * the ports of the old one, so that the ports for clients and for additional groups do not change.
  */
 export function replacementLines(
   plan: ClusterPlan,

@@ -6,7 +6,7 @@ import type { KvReport } from '../../services/kv/server/kvReport.js';
 import { waitFor } from '../polling.js';
 import { fetchReport } from './serverReports.js';
 
-/** The part of a server's status that etcd can report too. */
+/** The fields of a server's status that both raftchart and etcd report. */
 export type ServerStatus = Pick<
   KvReport,
   'id' | 'role' | 'term' | 'leaderId' | 'commitIndex' | 'lastApplied' | 'lastIndex'
@@ -44,8 +44,8 @@ export class ClusterPoller {
 
   /** Waits until all servers have applied the committed entries, except for the last `lagMax`. */
   caughtUp(lagMax = 0): Promise<ServerStatus> {
-    // Compares fresh statuses with the leader's earlier one, so that the condition can hold even
-    // under continuous writes.
+    // Compare the servers' current statuses with the leader's earlier status, so that they can
+    // catch up even while writes continue.
     return this.#waitFor('all servers to catch up', async (leader) =>
       areCaughtUp(await this.#fetchStatuses(), leader, lagMax),
     );
@@ -96,7 +96,7 @@ function areConverged(statuses: ClusterStatus, leader: ServerStatus): boolean {
   );
 }
 
-/** A leader counts as its own follower. */
+/** Whether the server with this status follows `leader`. A leader counts as its own follower. */
 function follows(status: ServerStatus | undefined, leader: ServerStatus): status is ServerStatus {
   return status?.leaderId === leader.id && status.term === leader.term;
 }

@@ -31,7 +31,7 @@ const columns = [
   rightColumn('APPLIED'),
   folderColumn,
 ];
-/** The columns if processes host several groups. */
+/** The table columns that are used when each process hosts several groups. */
 const groupColumns = [
   ...identityColumns,
   leftColumn('STATE'),
@@ -69,7 +69,10 @@ function cellsOf(row: ServerRow): string[] {
   return [id, cells[0]!, address, roleText(row), ...cells.slice(1), folder];
 }
 
-/** Sums the applied entries of all groups, which is enough to show activity. */
+/**
+ * Returns the cells of a process that hosts several groups. The applied entries of all groups are
+ * summed, which is enough to show activity.
+ */
 function groupCellsOf({ id, pid, address, folder, state, groups = {} }: ServerRow): string[] {
   const statuses = Object.entries(groups);
   const isUp = state === 'up';

@@ -1,4 +1,7 @@
-/** The output of `start`: a live table on a terminal, and otherwise a line per change of leader. */
+/**
+ * Displays the cluster of `start`. On a terminal it draws a live table; otherwise it prints a line
+ * whenever the leader changes.
+ */
 
 import type { TerminalOutput } from '../terminal/linesInPlace.js';
 import { ThrottledLines } from '../terminal/throttledLines.js';
@@ -7,7 +10,7 @@ import { clusterTable, roleText, type ServerRow } from './clusterTable.js';
 export interface Display {
   /** Updates the displayed state of the servers. */
   update(rows: readonly ServerRow[]): void;
-  /** Prints a permanent line. */
+  /** Prints a line that stays visible when the display is updated. */
   printLine(line: string): void;
   /** Draws the final state and stops updating. */
   close(): void;
@@ -80,7 +83,7 @@ class ChangeLines implements Display {
   close(): void {}
 }
 
-/** Returns the leader with the highest term. A deposed leader may still claim the role. */
+/** Returns the leader with the highest term, since a deposed leader may still claim the role. */
 export function leaderRow(rows: readonly ServerRow[]): ServerRow | undefined {
   const leaders = rows.filter((row) => roleText(row) === 'leader');
   return leaders.sort((a, b) => b.status!.term - a.status!.term)[0];

@@ -17,7 +17,9 @@ export interface InitOptions {
   readonly groups?: number;
 }
 
-/** Bootstraps the server and prints what was created. Rejects with a {@link CliError}. */
+/**
+ * Bootstraps the server and prints what was created. Rejects with a {@link CliError} on failure.
+ */
 export async function init(options: InitOptions): Promise<void> {
   const newGroups = await bootstrapFolder(options);
   const { id, data } = options;

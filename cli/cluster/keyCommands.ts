@@ -21,7 +21,7 @@ export async function getKey(key: string, { connect, password }: KeyOptions): Pr
   process.stdout.write('\n');
 }
 
-/** Prints OK once the value is durable on a majority. */
+/** Sets a key, and prints OK once the value is durable on a majority. */
 export async function setKey(
   key: string,
   value: string,
@@ -32,7 +32,9 @@ export async function setKey(
   console.log(reply.text);
 }
 
-/** Follows the MOVED redirects that a server with `--redis-cluster` may send. */
+/**
+ * Sends a command, and follows the MOVED redirects that a server with `--redis-cluster` may send.
+ */
 async function sendKeyCommand(
   address: Address,
   command: readonly string[],

@@ -1,4 +1,7 @@
-/** The clients through which workers append: ioredis, the native Clerk, and an etcd client. */
+/**
+ * The clients that the kill test's workers use to append: ioredis, the native client (`Clerk`), and
+ * an etcd client.
+ */
 import { Redis, type RedisOptions, ReplyError } from 'ioredis';
 import { AsyncClient } from '../../../actors/client/asyncClient.js';
 import { RaftError } from '../../../actors/raftError.js';
@@ -44,7 +47,9 @@ export interface FailoverOptions {
   readonly ports: () => readonly number[];
   /** Returns the index of the next server to try, below `count`. */
   readonly choose: (count: number) => number;
-  /** After this time, the append's outcome is *unknown* and the connection is closed. */
+  /**
+   * If no response arrives within this time, the outcome is *unknown* and the connection is closed.
+   */
   readonly responseTimeoutMs: number;
 }
 
@@ -54,7 +59,7 @@ export interface FailoverOptions {
  */
 export type Connect = (port: number, timeoutMs: number) => Promise<AppendConnection | undefined>;
 
-/** Fails over to another server after any error, and never resends. */
+/** An appender that switches to another server after any error, and never resends an append. */
 export class FailoverAppender implements Appender {
   readonly #connect: Connect;
   readonly #options: FailoverOptions;
@@ -95,7 +100,10 @@ export class FailoverAppender implements Appender {
   }
 }
 
-/** etcd has no append, so each tag overwrites the last. Only acknowledgement times are used. */
+/**
+ * An appender for etcd. etcd has no append operation, so each write overwrites the previous one,
+ * and the test uses only the acknowledgement times.
+ */
 export class EtcdAppender extends FailoverAppender {
   constructor(options: FailoverOptions) {
     super(connectEtcd, options);
@@ -116,7 +124,10 @@ async function connectEtcd(port: number, timeoutMs: number): Promise<AppendConne
   );
 }
 
-/** The Clerk retries under the same session and sequence, so an append applies at most once. */
+/**
+ * An appender that uses the native client. The client retries with the same session and sequence
+ * number, so an append is applied at most once.
+ */
 export class ClerkAppender implements Appender {
   readonly #port: TcpClientPort;
   readonly #client: AsyncClient<Uint8Array, Uint8Array, Uint8Array, Uint8Array>;
@@ -181,8 +192,8 @@ export async function connectRedis(port: number, timeoutMs: number): Promise<Red
     () => true,
     () => false,
   );
-  // The kernel still accepts connections for a suspended process, which then never responds.
-  // ioredis would keep waiting even after `disconnect`.
+  // Limit the wait here. The kernel accepts connections even for a suspended process, which then
+  // never responds, and ioredis would keep waiting even after `disconnect`.
   if (await Promise.race([isReady, sleep(connectTimeoutMs).then(() => false)])) return client;
   client.disconnect();
   return undefined;
@@ -202,7 +213,10 @@ async function append(client: Redis, key: string, text: string): Promise<AppendO
   }
 }
 
-/** An error reply means that the command was not executed. Other errors leave that unknown. */
+/**
+ * Classifies a failed command. An error reply means that it was not executed. After any other
+ * error, its outcome is unknown.
+ */
 export function outcomeTypeOf(error: unknown): 'notDone' | 'unknown' {
   return error instanceof ReplyError ? 'notDone' : 'unknown';
 }

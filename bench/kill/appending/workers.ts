@@ -12,12 +12,12 @@ export const tagKeyCount = 16;
 /** How long `stop` waits for appends in flight. */
 const drainTimeoutMs = 15_000;
 
-/** The keys to which tags are appended. */
+/** The keys to which the workers append their unique strings (tags). */
 export const tagKeys = Array.from({ length: tagKeyCount }, (_, i) => `tags:${i}`);
 
 export interface WorkersOptions {
   readonly history: AppendHistory;
-  /** Seeds the choice of key for each tag. */
+  /** The seed for the random choice of the key that each tag is appended to. */
   readonly seed: number;
   /** Delay between a response and the worker's next append. */
   readonly pauseMs: number;
@@ -65,13 +65,13 @@ export class Workers {
 
 const redisWorkerCount = 64;
 const clerkWorkerCount = 16;
-/** Response timeouts: half of the workers give up on a silent server early, the rest wait. */
+/** The workers' response timeouts. Half of the workers use the short one, the rest the long one. */
 const responseTimeoutsMs = [1_000, 10_000];
 
 /** A cluster with the name and the Raft addresses that native clients need. */
 type NamedCluster = ProcessCluster & { name: string; addresses: readonly string[] };
 
-/** Starts the ioredis and Clerk workers, and returns their description. */
+/** Starts the workers that use ioredis and the native client, and returns a description of them. */
 export function addAppenders(workers: Workers, cluster: NamedCluster, seed: number): string {
   for (let worker = 0; worker < redisWorkerCount; worker++) {
     const options = failoverOptions(cluster, seed, worker);
@@ -83,7 +83,10 @@ export function addAppenders(workers: Workers, cluster: NamedCluster, seed: numb
   return `${redisWorkerCount} connections of ioredis and ${clerkWorkerCount} clerks append`;
 }
 
-/** Starts the same number of workers against etcd, with the timeouts of the ioredis workers. */
+/**
+ * Starts as many workers for etcd as `addAppenders` does for raftchart. They use the timeouts of
+ * the ioredis workers.
+ */
 export function addEtcdAppenders(workers: Workers, cluster: ProcessCluster, seed: number): string {
   const count = redisWorkerCount + clerkWorkerCount;
   for (let worker = 0; worker < count; worker++) {

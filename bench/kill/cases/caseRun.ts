@@ -1,4 +1,7 @@
-/** Runs a case: kills the leader of raftchart, then of etcd, under the same adverse condition. */
+/**
+ * Runs one case of the kill test: kills leaders under an adverse condition, first in a raftchart
+ * cluster and then in an etcd cluster.
+ */
 import { mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
 import { encodeRespCommand, withClient } from '../../cluster/respLoad.js';
@@ -15,11 +18,14 @@ import { EtcdClient } from './etcdClient.js';
 import type { BackgroundContext, EtcdSetup, KillCase, SystemClient } from './killCases.js';
 
 interface RaftchartResult extends TrialResult {
-  /** A line for each violated data guarantee. */
+  /** One message for each data guarantee that was violated. */
   readonly violations: readonly string[];
 }
 
-/** Returns a line for each violated guarantee. Data and logs go under `folder`. */
+/**
+ * Runs one case, and returns a message for each violated guarantee. Data and logs go under
+ * `folder`.
+ */
 export async function runCase(
   killCase: KillCase,
   options: TrialOptions,
@@ -72,7 +78,7 @@ async function runRaftchartTrial(
   });
 }
 
-/** Drops the keys of the background load from a reading. */
+/** Keeps only the keys that the workers appended to, and drops those of the background load. */
 function tagsOnly({ source, values }: Reading): Reading {
   return { source, values: new Map([...values].filter(([key]) => tagKeys.includes(key))) };
 }
@@ -129,16 +135,19 @@ const etcdClient: SystemClient = {
 };
 
 /**
- * Maximum ratio of raftchart's gap (time without acknowledgements) to etcd's. Both systems draw
- * election timeouts from [t, 2t], so chance alone can cause a factor of two over a few kills.
+ * Maximum ratio of raftchart's gap (time without acknowledgements) to etcd's. Both systems pick
+ * random election timeouts in [t, 2t], so over a few kills their gaps can differ by a factor of two
+ * purely by chance.
  */
 const ratioMax = 2;
 
 /** The longest gaps of a trial: intervals in which no write was acknowledged. */
 export interface Interruptions {
-  /** The longest gap that began between a leader kill and full recovery. */
+  /**
+   * The longest time without an acknowledgement that began between a leader kill and full recovery.
+   */
   readonly afterKillMs: number;
-  /** The longest gap of the whole trial. */
+  /** The longest time without an acknowledgement in the whole trial. */
   readonly overallMs: number;
 }
 
@@ -147,7 +156,9 @@ const titles = [
   ['overallMs', 'overall'],
 ] as const;
 
-/** Returns the longest gaps of a trial. Every round of the trial must kill the leader. */
+/**
+ * Returns a trial's longest times without an acknowledgement. All its rounds must be leader kills.
+ */
 export function interruptionsOf({
   history: { acknowledgedMs },
   gaps,
@@ -164,7 +175,7 @@ export function interruptionsOf({
   return { afterKillMs: longest(gapsAfterKills), overallMs: longest(allGaps) };
 }
 
-/** Formats both systems side by side. etcd's column may be empty. */
+/** Formats the longest interruptions of both systems side by side. etcd's column may be empty. */
 export function interruptionLines(raftchart: Interruptions, etcd?: Interruptions): string[] {
   const rows = titles.map(([kind, title]) => [
     title,
@@ -173,7 +184,9 @@ export function interruptionLines(raftchart: Interruptions, etcd?: Interruptions
   return tableLines(['longest time without an acknowledged write, ms', 'raftchart', 'etcd'], rows);
 }
 
-/** Returns a line for each gap that is too long relative to etcd's. */
+/**
+ * Returns a message for each of raftchart's interruptions that is too long compared with etcd's.
+ */
 export function verifyInterruptions(raftchart: Interruptions, etcd: Interruptions): string[] {
   return titles.flatMap(([kind, title]) => {
     const [raftchartMs, etcdMs] = [raftchart[kind], etcd[kind]];

@@ -12,8 +12,8 @@ export class EtcdClient {
     try {
       await new Promise((resolve, reject) => {
         session.once('remoteSettings', resolve);
-        // This listener is never removed, so it swallows later session errors. The calls report
-        // those.
+        // This listener is never removed, so it swallows later session errors. That is harmless,
+        // because the affected calls fail with errors of their own.
         session.on('error', reject);
         session.once('close', () => reject(new Error(`port ${port} closed the connection`)));
       });
@@ -38,7 +38,8 @@ export class EtcdClient {
         const status = headers['grpc-status'];
         if (status !== undefined) failure = status === '0' ? '' : String(headers['grpc-message']);
       };
-      // An error response has no message, and its status is in the first headers.
+      // A failed call returns no message, and has its status in the response headers, not the
+      // trailers.
       call.on('response', readStatus);
       call.on('trailers', readStatus);
       call.on('error', ({ message }: Error) => {

@@ -1,4 +1,4 @@
-/** The kill test's cases: adverse conditions under which leaders are killed, by name. */
+/** Defines the kill test's cases. A case is an adverse condition under which leaders are killed. */
 import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -52,11 +52,14 @@ export interface BackgroundLoad {
 const valueBytes = 4 * 2 ** 20;
 const writerCount = 2;
 const slowReaderCount = 4;
-/** GETs per slow reader; their responses exceed what a server may buffer for one client. */
+/**
+ * Number of GETs that each slow reader sends. Together, their responses exceed what a server may
+ * buffer for one client.
+ */
 const unreadCount = 8;
 /** How long a slow reader stays connected before a new one replaces it. */
 const slowReaderLifetimeMs = 5_000;
-/** Delay between a writer's values, and after any failure. */
+/** Delay between a writer's consecutive writes, and before a retry after any failure. */
 const pauseMs = 1_000;
 
 /** The write history of one key. Writes are numbered from 1. */
@@ -66,7 +69,7 @@ export interface BigKey {
   sent: number;
   /** The number of the last acknowledged write, or 0. */
   acknowledged: number;
-  /** Writes with unknown outcome, which may take effect at any time or never. */
+  /** The numbers of the writes with unknown outcome, which may take effect at any time or never. */
   readonly unknown: Set<number>;
 }
 
@@ -155,7 +158,7 @@ const expiringKeyCount = 100;
 /** A TTL that is longer than the run, but shorter than some of the clock jumps. */
 const ttlSeconds = '600';
 
-/** Writes keys with a TTL, which no clock jump may expire early. */
+/** Writes keys with a TTL. The test checks that no clock jump makes them expire early. */
 async function writeExpiringKeys({ cluster }: BackgroundContext): Promise<BackgroundLoad> {
   const keys = Array.from({ length: expiringKeyCount }, (_, i) => `lasting:${i}`);
   await withClient(cluster.clientPorts[0]!, async (client) => {
@@ -175,7 +178,7 @@ async function writeExpiringKeys({ cluster }: BackgroundContext): Promise<Backgr
 
 const syncDelayMs = 150;
 const intervalMs = 500;
-/** etcd's default request limit is smaller than a big value. */
+/** A raised request size limit for etcd, whose default is too small for the big values. */
 const etcdRequestBytesMax = 16 * 2 ** 20;
 
 export const killCases = {
@@ -209,8 +212,8 @@ export const killCases = {
 export type CaseName = keyof typeof killCases;
 
 /**
- * strace delays the return of each sync. With `-D`, the spawned process is etcd and strace is its
- * child, so signals reach etcd.
+ * The strace command that emulates a slow disk by delaying the return of each sync. With `-D`, the
+ * spawned process is etcd and strace is its child, so signals reach etcd.
  */
 const slowSyncsByStrace = [
   'strace -D -f --seccomp-bpf -qq -o /dev/null -e trace=fsync,fdatasync',

@@ -8,10 +8,10 @@ import { pushAll } from '../../../machines/arrays.js';
 import { ProcessCluster, type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
 import { spawnRaftchart } from '../../harness/processes.js';
 
-/** Number of members before the first step and after each cycle. */
+/** Number of members at the start, and again after each cycle of membership changes. */
 export const initialMemberCount = 3;
 
-/** Timeout for a new server to listen, and for a removed one to exit. */
+/** How long to wait for a new server to start listening, or for a removed server to exit. */
 const processTimeoutMs = 60_000;
 
 export class ChangingCluster extends ProcessCluster {
@@ -23,7 +23,7 @@ export class ChangingCluster extends ProcessCluster {
   readonly #raftPorts: number[];
   /** Each server's own arguments, by server index, reused when it restarts. */
   readonly #serverArgs: string[][] = [];
-  /** Includes servers that are not members yet, or are being removed. */
+  /** The servers that should be running, including those that are joining or being removed. */
   readonly #running = new Set<ServerIndex>();
   #members: readonly ServerIndex[] = [];
   #lastRestart = Promise.resolve();
@@ -92,8 +92,8 @@ export class ChangingCluster extends ProcessCluster {
 
   /** Resolves when a removed server has exited on its own, with exit code 0. Rejects otherwise. */
   async waitForExit(server: ServerIndex): Promise<void> {
-    // Deleted twice, because a restart in progress adds the server to the set again. The restarted
-    // server then learns of its removal.
+    // Delete the server from the set twice, because a restart in progress would add it again. A
+    // server that is restarted in this way then learns of its removal.
     this.#running.delete(server);
     await this.#lastRestart;
     this.#running.delete(server);
@@ -123,8 +123,8 @@ export class ChangingCluster extends ProcessCluster {
   }
 
   /**
-   * Waits until a joining server listens. Restarts it if it exits because every member that it
-   * could reach was killed.
+   * Waits until a joining server listens. The server exits if every member that it could reach has
+   * been killed; in that case it is restarted.
    */
   async #waitUntilListening(server: ServerIndex): Promise<void> {
     await waitFor(`${serverIdOf(server)} listening`, processTimeoutMs, () => {

@@ -1,4 +1,7 @@
-/** The kill test's sequence of membership changes, and the effect of each on clients. */
+/**
+ * Defines the kill test's sequence of membership changes, and checks how long each change
+ * interrupts the clients.
+ */
 
 import { maxOf } from '../../../machines/arrays.js';
 import { type ServerIndex, serverIdOf } from '../../harness/processCluster.js';
@@ -14,7 +17,7 @@ export interface MemberStep {
 
 type StepKind = 'replace' | 'remove' | 'add';
 
-/** One cycle: three replacements, then changes of the cluster size to 1, 3, 5 and back to 3. */
+/** One cycle of membership changes: three replacements, then resizing to 1, 3, 5 and 3 members. */
 const cycle: readonly StepKind[] = [
   ...(['replace', 'replace', 'replace'] as const),
   ...(['remove', 'remove', 'add', 'add', 'remove', 'remove'] as const),
@@ -51,7 +54,7 @@ export function memberArgs(
   return ['member', 'replace', serverIdOf(leaving), additions];
 }
 
-/** A completed change. Times are on the history's clock. */
+/** A completed membership change. Times come from the clock of the append history. */
 export interface MemberRound {
   /** The command line, without addresses. */
   readonly command: string;
@@ -61,7 +64,7 @@ export interface MemberRound {
   /** Whether servers were killed during the change. */
   readonly withKills: boolean;
   readonly beganMs: number;
-  /** When the command had succeeded and the removed server had exited. */
+  /** The time by which the command had succeeded and the removed server had exited. */
   readonly endedMs: number;
   /** The errors of the failed attempts. */
   readonly errors: readonly string[];
@@ -70,12 +73,15 @@ export interface MemberRound {
 }
 
 /**
- * The longest gap allowed during a change without kills, after machine noise is subtracted. The
- * limit depends on the role of the removed server.
+ * The longest time without an acknowledgement that a membership change may cause if no servers are
+ * killed, after machine noise is subtracted. The limit depends on the role of the removed server.
  */
 export const gapMsMax = { leader: 500, follower: 100 } as const;
 
-/** Machine noise during a change may reach this multiple of the longest gap before any change. */
+/**
+ * The allowance for machine noise during a membership change, as a multiple of the longest time
+ * without an acknowledgement before the first change.
+ */
 const noiseFactor = 3;
 
 export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]): string {
@@ -90,7 +96,7 @@ export function memberLine(round: MemberRound, acknowledgedMs: readonly number[]
   ].join('  ');
 }
 
-/** Formats the longest gaps, and the errors that caused retries. */
+/** Formats the longest times without an acknowledgement, and the errors that caused retries. */
 export function membersSummary(
   rounds: readonly MemberRound[],
   acknowledgedMs: readonly number[],
@@ -117,9 +123,10 @@ export function membersSummary(
 }
 
 /**
- * Returns a line for each change without kills whose gap is too long. Machine noise is subtracted
- * first: the larger of the load's own stall and a multiple of `baselineGapMs`, since a change
- * starts processes that compete for CPU.
+ * Returns a message for each membership change that delayed acknowledgements for too long although
+ * no server was killed. A change starts processes that compete for CPU, so an allowance for machine
+ * noise is subtracted first. It is the load generator's own stall or a multiple of `baselineGapMs`,
+ * whichever is larger.
  */
 export function verifyMemberGaps(
   rounds: readonly MemberRound[],

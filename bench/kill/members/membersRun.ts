@@ -1,4 +1,7 @@
-/** Scenario that changes the membership repeatedly under load, first without, then with kills. */
+/**
+ * Kill test scenario that changes the membership repeatedly under load. At first all servers stay
+ * up; later, random servers are killed during the changes.
+ */
 import { mkdirSync } from 'node:fs';
 import { sleep, waitFor } from '../../../cli/polling.js';
 import { serverIndexOf, withCluster } from '../../harness/processCluster.js';
@@ -24,7 +27,10 @@ import {
   verifyMemberGaps,
 } from './memberRounds.js';
 
-/** Before the first change, the processes warm up, and then the baseline gap is measured. */
+/**
+ * Before the first membership change, the processes warm up for `warmUpMs`. Then the longest time
+ * without an acknowledgement is measured for `baselineMs`.
+ */
 const warmUpMs = 2_000;
 const baselineMs = 5_000;
 
@@ -40,7 +46,10 @@ interface RunContext {
   readonly print: Print;
 }
 
-/** Returns a line for each violated guarantee. Data and logs go under `folder`. */
+/**
+ * Runs the scenario, and returns a message for each violated guarantee. Data and logs go under
+ * `folder`.
+ */
 export async function runMembers(options: KillOptions, folder: string, print: Print) {
   mkdirSync(folder);
   const cluster = await ChangingCluster.create(folder);
@@ -69,7 +78,10 @@ export async function runMembers(options: KillOptions, folder: string, print: Pr
   });
 }
 
-/** Runs one cycle of changes without kills, then changes with kills until the time is up. */
+/**
+ * Runs one cycle of membership changes undisturbed. Then keeps changing the membership while
+ * servers are being killed, until the time is up.
+ */
 async function runChanges(context: RunContext, options: KillOptions) {
   const { cluster, history, print } = context;
   const rounds: MemberRound[] = [];
@@ -94,7 +106,7 @@ async function runChanges(context: RunContext, options: KillOptions) {
   return { baselineGapMs, rounds, violations: await verifyClientsRecover(context) };
 }
 
-/** Measures the longest gap of the undisturbed cluster, in ms. */
+/** Measures the longest time without an acknowledgement in the undisturbed cluster, in ms. */
 async function measureBaselineGap({ acknowledgedMs }: AppendHistory): Promise<number> {
   await sleep(warmUpMs);
   const fromMs = performance.now();
@@ -102,7 +114,7 @@ async function measureBaselineGap({ acknowledgedMs }: AppendHistory): Promise<nu
   return gapMs(longestGap(acknowledgedMs, fromMs, performance.now()));
 }
 
-/** Makes one change, and waits for the removed server to exit. */
+/** Makes one membership change, and waits for the removed server to exit. */
 async function runChange(context: RunContext, stepIndex: number) {
   const { cluster, folder, stallMonitor } = context;
   const step = memberStep(stepIndex);

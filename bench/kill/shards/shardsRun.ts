@@ -22,12 +22,15 @@ const groupCount = 3;
 const clientCount = 64;
 /** Maximum number of slots per move. */
 const slotsMax = 4_096;
-/** Timeout for the first acknowledgement, and for fetching the plan. */
+/** Timeout for the first acknowledgement, and for fetching the shard plan. */
 const waitTimeoutMs = 30_000;
 /** The error of `shards move` if the slots have already arrived at the destination group. */
 const alreadyMovedPattern = /^raftchart: (?:slot \d+ is|slots \d+ to \d+ are) in \S+ already$/u;
 
-/** Returns a line for each violated guarantee. Data and logs go under `folder`. */
+/**
+ * Runs the scenario, and returns a message for each violated guarantee. Data and logs go under
+ * `folder`.
+ */
 export async function runShards(options: KillOptions, folder: string, print: Print) {
   mkdirSync(folder);
   const { seed, pauseMs } = options;
@@ -102,7 +105,7 @@ async function pickMove(cluster: RaftchartCluster, seed: number, moveIndex: numb
 }
 
 /**
- * Returns the groups that the plan does not give `slot` to. Asks the first server that responds.
+ * Returns the groups that do not own `slot` in the shard plan. Asks the first server that responds.
  */
 async function groupsWithout(cluster: RaftchartCluster, slot: number) {
   for (const port of cluster.clientPorts) {
@@ -144,7 +147,7 @@ class Accounts {
     );
   }
 
-  /** Resolves when every client has its last response. */
+  /** Stops the clients, and resolves when each has received its last response. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#loops);
@@ -155,7 +158,7 @@ class Accounts {
     return `${this.#transferCount} transfers between accounts, ${reads}`;
   }
 
-  /** A violation if any read found a wrong total. */
+  /** Contains a message if any read found a wrong total balance. */
   get violations(): readonly string[] {
     return this.#wrongTotals.length === 0
       ? []

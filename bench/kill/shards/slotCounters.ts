@@ -86,7 +86,7 @@ export async function readCounters(port: number): Promise<readonly number[]> {
   }
 }
 
-/** After this time, the client reconnects, possibly to another server. */
+/** If no response arrives within this time, the client reconnects, possibly to another server. */
 const responseTimeoutMs = 10_000;
 const retryDelayMs = 10;
 
@@ -112,7 +112,7 @@ export class CounterClients {
     this.#loops = Array.from({ length: options.clients }, (_, client) => this.#runClient(client));
   }
 
-  /** Resolves when every client has its last response. */
+  /** Stops the clients, and resolves when each has received its last response. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all(this.#loops);

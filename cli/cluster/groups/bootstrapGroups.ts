@@ -42,7 +42,8 @@ export function planOfGroup(
 
 /**
  * Bootstraps the missing groups, and returns a warning for each group with lost data. A group
- * without a majority does not prevent the others from starting. Rejects with a {@link CliError}.
+ * without a majority does not prevent the others from starting. Rejects with a {@link CliError} on
+ * failure.
  */
 export async function bootstrapGroups(
   plan: ClusterPlan,

@@ -6,8 +6,8 @@ import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 
 /**
- * Distance between the ports of consecutive groups. The up to nine servers of `start` use the ports
- * in between.
+ * Distance between a server's ports in consecutive groups. It leaves room for the consecutive ports
+ * of the servers of `start`, of which there are at most nine.
  */
 export const groupPortOffset = 10;
 
@@ -38,7 +38,10 @@ export function groupAddresses(
   return Object.fromEntries(entries);
 }
 
-/** Throws a {@link CliError} if two servers would have the same address in any groups. */
+/**
+ * Throws a {@link CliError} if two servers, in the same group or in different groups, would share
+ * an address.
+ */
 export function assertNoPortCollisions(
   servers: Readonly<Record<ServerId, string>>,
   groups: number,

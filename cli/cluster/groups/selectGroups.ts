@@ -1,6 +1,6 @@
 /**
- * Selects the groups to which a membership command applies: by default, all that the processes
- * host.
+ * Selects the groups to which a membership command applies. By default, these are all groups that
+ * the server processes host.
  */
 import type { MembersChange } from '../../../actors/membersFormat.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -11,7 +11,7 @@ import { groupAddresses } from './groupPorts.js';
 const replyTimeoutMs = 2_000;
 
 export interface GroupOptions extends ServersOptions {
-  /** Default: all groups that the processes host. */
+  /** The group to which the command applies. Default: all groups that the processes host. */
   readonly group?: string;
 }
 
@@ -30,7 +30,9 @@ export async function selectGroups(
   throw firstError(results)!;
 }
 
-/** Adapts a membership change, given with the first group's ports, to the ports of `group`. */
+/**
+ * Translates the ports in a membership change from those of the first group to those of `group`.
+ */
 export function changeForGroup(group: string | undefined, change: MembersChange): MembersChange {
   const number = groupNumber(group ?? '');
   const translate = (servers: Readonly<Record<ServerId, string>> | undefined) =>

@@ -1,7 +1,7 @@
 /**
  * Prepares a new server to join a running cluster: fetches the membership, checks that the id is
- * free, and only then initializes the empty folder. An operator adds the server afterwards, or
- * replaces the member whose address it has.
+ * free, and only then initializes the empty folder. Afterwards, an operator adds the server to the
+ * cluster. If it has the address of an existing member, the operator replaces that member instead.
  */
 import { promisify } from 'node:util';
 import { decodeReport, type MembersReport } from '../../../actors/membersFormat.js';
@@ -51,7 +51,7 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<MembersR
     const error = validateJoin(reports[i]!, { ...options, cluster: groupOptions.cluster });
     if (error !== undefined) throw new CliError(error);
   }
-  // The first group is written last, so its presence implies that the others are complete.
+  // Initialize the first group last, so that its presence shows that the other groups are complete.
   for (const { id, cluster, data } of allGroups.toReversed()) {
     await joinServer({ id, cluster, store: walStore({ disk: nodeDisk(data) }) }).catch(
       throwAsCliError,
@@ -77,7 +77,7 @@ function colocatedGroups(
   return new Set(numbers);
 }
 
-/** Returns the same server's options for another group. */
+/** Derives the options with which this server joins an additional group. */
 function optionsForGroup(options: JoinClusterOptions, number: number): JoinClusterOptions {
   const { cluster, data, join: servers, address } = options;
   return {

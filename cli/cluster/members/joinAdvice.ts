@@ -1,4 +1,4 @@
-/** The commands that `serve --join` tells the operator to run. They must work as printed. */
+/** Builds the commands that `serve --join` tells the operator to run. They must work as printed. */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import { type Address, isSameAddress, parseAddress } from '../../../actors/transport/address.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -33,7 +33,10 @@ export function validateJoin(report: MembersReport, server: JoiningServer): stri
   );
 }
 
-/** Returns the instructions for a server that waits to be added, with or without a report. */
+/**
+ * Returns the instructions for adding a waiting server to the cluster. `report` is the cluster's
+ * membership, if it is known.
+ */
 export function joinInstructions(
   report: MembersReport | undefined,
   server: JoiningServer,
@@ -59,7 +62,10 @@ function memberCommand(
   return `raftchart member ${change} ${newMember} --connect ${shellWord(redis)}`;
 }
 
-/** Returns the Redis address of the reporting member, unless it is the one to be replaced. */
+/**
+ * Returns the Redis address of the member that sent the report, unless that member is being
+ * replaced.
+ */
 function reportedRedisAddress(
   { members, fronts = {} }: MembersReport,
   replacedId: ServerId | undefined,
@@ -72,7 +78,10 @@ function reportedRedisAddress(
   return addressText({ ...front, host });
 }
 
-/** Assumes the port layout of `start` and the manual. */
+/**
+ * Guesses a member's Redis address from its Raft address, assuming the port layout that `start` and
+ * the manual use.
+ */
 function likelyRedisAddress({ join, address }: JoiningServer): string {
   const contact = join.find((other) => !isSameAddress(addressText(other), address)) ?? join[0]!;
   return addressText({ ...contact, port: Math.max(1, contact.port - raftPortOffset) });

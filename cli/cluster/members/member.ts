@@ -20,15 +20,18 @@ import {
 } from './membersView.js';
 
 export interface MemberOptions extends GroupOptions {
-  /** Prints one JSON document with the final membership. */
+  /** Whether to print the final membership as one JSON document. */
   readonly json?: boolean;
 }
 
 const pollIntervalMs = 200;
-/** The CLI's exit code for an operation that neither succeeded nor failed. */
+/** The CLI's exit code for an operation that is not known to have succeeded or failed. */
 const undecidedExitCode = 3;
 
-/** Prints the members, and what a change in progress waits for. Rejects with a {@link CliError}. */
+/**
+ * Prints the members, and what a change in progress is waiting for. Rejects with a {@link CliError}
+ * on failure.
+ */
 export async function listMembers(options: MemberOptions): Promise<void> {
   const views = new Map<string | undefined, MembersView>();
   for (const group of await selectGroups(options)) {
@@ -44,9 +47,9 @@ export async function listMembers(options: MemberOptions): Promise<void> {
 }
 
 /**
- * Starts a change unless it is already in progress or done, and waits for it, in each selected
- * group in turn. Rejects with a {@link CliError} if the change is invalid or a signal interrupts
- * the wait.
+ * Applies a membership change to each selected group in turn, and waits for it to complete. A
+ * change that is already in progress or done is not started again. Rejects with a {@link CliError}
+ * if the change is invalid or a signal interrupts the wait.
  */
 export async function changeMembers(change: MembersChange, options: MemberOptions): Promise<void> {
   const stopSignals = new StopSignals();
@@ -65,14 +68,17 @@ export async function changeMembers(change: MembersChange, options: MemberOption
   }
 }
 
-/** Prints the first group, and all groups by name if there are several. */
+/**
+ * Prints the first group's membership as JSON. If there are several groups, the document also lists
+ * each of them by name.
+ */
 function printDocument(views: ReadonlyMap<string | undefined, MembersView>): void {
   const documents = [...views].map(([group, view]) => [group, membersDocument(view)] as const);
   const groups = documents.length === 1 ? {} : { groups: Object.fromEntries(documents) };
   console.log(JSON.stringify({ ...documents[0]![1], ...groups }));
 }
 
-/** Changes one group. `name` prefixes the output if there are several. */
+/** Changes the membership of one group. `name` prefixes the output if there are several groups. */
 async function changeGroup(
   change: MembersChange,
   options: MemberOptions,
@@ -132,7 +138,9 @@ async function startChange(
   );
 }
 
-/** Waits until a membership at `index` or later has settled, and prints the progress. */
+/**
+ * Prints the progress until the membership at log index `index` or later has no change in progress.
+ */
 async function waitUntilSettled(
   index: number,
   options: MemberOptions,
