@@ -120,8 +120,8 @@ export interface RoundGaps {
 }
 
 /**
- * The faults whose gaps in acknowledgements are checked against limits. The other faults take down
- * a majority, so long gaps are expected.
+ * Gaps in acknowledgements are checked against limits only for the faults in these two sets. The
+ * other faults take down a majority, so long gaps are expected.
  */
 const leaderFaults: ReadonlySet<ProcessFault> = new Set(['kill leader', 'stop leader']);
 const boundedFaults: ReadonlySet<ProcessFault> = new Set([...leaderFaults, 'stop follower']);

@@ -37,8 +37,8 @@ export function validateFolderOwner(
 
 /**
  * Bootstraps a new cluster if no server has data. Returns whether it did, and which servers have
- * lost their data. If only a minority has data, changes nothing and rejects with a {@link
- * CliError}.
+ * lost their data. If some servers have data but they are not a majority, changes nothing and
+ * rejects with a {@link CliError}.
  */
 export async function bootstrapCluster(
   plan: ClusterPlan,
