@@ -16,7 +16,10 @@ export function inputName(file: string): string {
   return file === '-' ? 'standard input' : file;
 }
 
-/** Reads a text file, or standard input for `-`. Throws a {@link CliError} with exit code 2. */
+/**
+ * Reads a text file, or standard input for `-`. On failure, throws a {@link CliError} with exit
+ * code 2.
+ */
 export function inputText(file: string, bytesMax = defaultBytesMax): string {
   const inputError = (reason: string, cause?: unknown) =>
     new CliError(`${inputName(file)}: ${reason}`, { exitCode: verdictCodes.badInput, cause });

@@ -36,7 +36,8 @@ const actions: Actions = {
   mapreduce: async (command) => (await import('./mapReduce/mapReduce.js')).mapReduce(command),
   diagram: async (machine, options) => {
     await (await import('./diagram/diagram.js')).diagram(machine, options).catch(reportError);
-    // The user's module may have started timers or sockets that would keep the process alive.
+    // Exit explicitly: the user's module may have started timers or sockets that keep the process
+    // alive.
     process.exit();
   },
 };
@@ -60,7 +61,7 @@ function reportError(error: unknown): void {
     return;
   }
   const { message, stack = '' } = error instanceof Error ? error : new Error(String(error));
-  // The summary comes last, because `start` shows only the last line of a failed server as the
+  // Print the summary last. When a server fails, `raftchart start` shows only its last line as the
   // reason.
   console.error(`${stack}\nraftchart: internal error, please report it: ${message}`);
 }

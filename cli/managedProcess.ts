@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url';
 import { waitFor } from './polling.js';
 
 /**
- * The path of the CLI's entry point, valid only if this module runs from compiled code. Running it
- * directly skips the launcher's build step.
+ * The path of the CLI's entry point. It is valid only if this module runs from compiled code.
+ * Running that file directly skips the build step of the launcher, `raftchart.js`.
  */
 export const compiledMainPath = fileURLToPath(new URL('main.js', import.meta.url));
 
@@ -29,7 +29,7 @@ export interface ProcessOptions extends Pick<SpawnOptions, 'cwd' | 'env' | 'deta
 }
 
 export class ManagedProcess {
-  /** The output so far. Both stay empty if it goes to a log file. */
+  /** The output collected so far. `stdout` and `stderr` stay empty if output goes to a log file. */
   stdout = '';
   stderr = '';
   /** The exit code or the terminating signal; undefined while the process runs. */
@@ -67,7 +67,7 @@ export class ManagedProcess {
     });
   }
 
-  /** Undefined if the process could not be spawned. */
+  /** The process id, or undefined if the process could not be spawned. */
   get pid(): number | undefined {
     return this.child.pid;
   }

@@ -1,6 +1,6 @@
 /**
- * Parsers for option values. Each throws an InvalidArgumentError, which Commander reports as a
- * usage error.
+ * Parsers for option values. For an invalid value, each throws an InvalidArgumentError, which
+ * Commander reports as a usage error.
  */
 import { InvalidArgumentError } from 'commander';
 import { isEncoding } from '../actors/textEncoding.js';
@@ -13,9 +13,12 @@ import { catalogue } from '../sim/faults/catalogue.js';
 import type { FaultKind } from '../sim/faults/fault.js';
 import { faultRules } from '../sim/faults/faults.js';
 
-/** Maximum number of servers of `start`. More would only slow each other down on one machine. */
+/**
+ * The most servers that `raftchart start` runs. More would only slow each other down on one
+ * machine.
+ */
 export const serversMax = 9;
-/** Maximum number of groups per process, since they share one thread. */
+/** Maximum number of groups per process. It is low because the groups share one thread. */
 export const hostedGroupsMax = 8;
 /** In `start`, a server's Raft port is its Redis port plus this offset. */
 export const raftPortOffset = 100;
@@ -111,7 +114,7 @@ export function electionTimeoutMsValue(text: string): number {
   return parseInteger(text, 40, 60_000);
 }
 
-/** Parses a positive count, such as of runs or states. */
+/** Parses a positive integer, such as a number of runs or states. */
 export function countValue(text: string): number {
   return parseInteger(text, 1, 999_999_999);
 }
@@ -159,7 +162,7 @@ export function memorySizeValue(text: string): number {
   throw new InvalidArgumentError('Write a size as 100mb or 1gb; 0 is no limit.');
 }
 
-/** Parses a positive decimal number, such as of minutes. */
+/** Parses a positive decimal number, such as a number of minutes. */
 export function amountValue(text: string): number {
   const amount = /^\d{1,9}(\.\d{1,6})?$/u.test(text) ? Number(text) : Number.NaN;
   if (amount > 0) return amount;
@@ -175,7 +178,10 @@ export function clusterSizesValue(text: string): readonly number[] {
   throw new InvalidArgumentError('Give a size from 1 to 7, or a range such as 3..5.');
 }
 
-/** Parses comma-separated fault kinds, or rows of the fault catalogue such as N1. */
+/**
+ * Parses a comma-separated list of fault kinds. An item may also be the id of a row in the fault
+ * catalogue, such as N1.
+ */
 export function faultKindsValue(text: string): readonly FaultKind[] {
   return [...new Set(text.split(',').flatMap(kindsNamed))];
 }

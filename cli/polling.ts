@@ -1,14 +1,19 @@
-/** Polling loops for conditions that other processes bring about. */
+/** Polling loops that wait for a condition that depends on another process. */
 import { setTimeout as sleep } from 'node:timers/promises';
 
 export { sleep };
 
-/** Returns undefined while the condition does not hold. An exception ends the polling. */
+/**
+ * Tests a condition, and returns undefined while it does not hold. An exception ends the polling.
+ */
 type Check<T> = () => T | undefined | Promise<T | undefined>;
 
 const defaultIntervalMs = 20;
 
-/** Calls `check` until it returns a value, at least once. Returns undefined on timeout. */
+/**
+ * Calls `check` repeatedly until it returns a value. Returns undefined on timeout, but always calls
+ * `check` at least once.
+ */
 export async function poll<T>(
   timeoutMs: number,
   intervalMs: number,

@@ -45,12 +45,15 @@ export type { AnyStateMachine } from 'xstate';
 export interface ChartTransition {
   /** The transition's name in coverage data, for example `leader: persisted line 1`. */
   readonly line: string;
-  /** The event as in the source; `always` if there is none, `after 100 ms` for a delay. */
+  /**
+   * The event's name as written in the source. It is `always` for an eventless transition, and text
+   * such as `after 100 ms` for a delayed one.
+   */
   readonly event: string;
   readonly trigger: Trigger;
   /** XState's internal event type; empty for an eventless transition. */
   readonly type: string;
-  /** For `after`: the delay in ms, or its name. */
+  /** The delay of an `after` transition: a number of ms, or the name of a delay. */
   readonly delay: number | string | undefined;
   /** The guard as text. */
   readonly guard: string | undefined;
@@ -59,7 +62,10 @@ export interface ChartTransition {
   readonly rules: readonly string[];
   /** The ids of the target states. There are several only for regions of a parallel state. */
   readonly targets: readonly string[];
-  /** True if no state is exited or entered: no target, or the state itself without `reenter`. */
+  /**
+   * True if no state is exited or entered. That is the case if the transition has no target, or
+   * targets its own state without `reenter`.
+   */
   readonly isInternal: boolean;
   /**
    * True if it has no target and no actions, so it only stops ancestors from handling the event.
@@ -88,7 +94,7 @@ export interface ChartState {
   /** The state's key in its parent. */
   readonly name: string;
   readonly type: 'atomic' | 'compound' | 'parallel' | 'final' | 'history';
-  /** For a history state: its depth. */
+  /** For a history state: whether it is shallow or deep. */
   readonly history: 'shallow' | 'deep' | undefined;
   readonly description: string | undefined;
   readonly tags: readonly string[];
@@ -102,7 +108,10 @@ export interface ChartState {
   /** The actors that run while the state is active. */
   readonly invokes: readonly Invocation[];
   readonly initial: ChartBeginning | undefined;
-  /** Eventless transitions first, then grouped by event. The first enabled one is taken. */
+  /**
+   * The state's transitions: the eventless ones first, then the rest grouped by event. The first
+   * enabled one is taken.
+   */
   readonly transitions: readonly ChartTransition[];
   readonly states: readonly ChartState[];
   /** True if the state is marked as active. */

@@ -1,4 +1,6 @@
-/** The text that all formats share: the properties of a state, and the labels of transitions. */
+/**
+ * Builds the text that all formats share: the properties of a state, and the labels of transitions.
+ */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 
 /** A property of a state: its label, such as `entry`, and its values. */
@@ -32,8 +34,8 @@ export function propertiesOf(state: ChartState): readonly StateProperty[] {
 }
 
 /**
- * Whether the root is drawn as a box around its states: only if it has properties or transitions of
- * its own, or is not a compound state.
+ * Whether the root is drawn as a box around its states. It is if it has properties or transitions
+ * of its own, or if it is not a compound state.
  */
 export function hasFrame(chart: Chart): boolean {
   return chart.type !== 'compound' || propertiesOf(chart).length + chart.transitions.length > 0;

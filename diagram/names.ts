@@ -1,7 +1,7 @@
 /**
- * The display names of a machine's events, guards, actions, actors and values. They follow the
- * source and hide XState's internal names. Built-in actions are spelled out, as in `raise timeout
- * after 100 ms`.
+ * Builds the display names of a machine's events, guards, actions, actors and values. The names
+ * match the source code, and XState's internal names are hidden. Built-in actions are spelled out,
+ * as in `raise timeout after 100 ms`.
  */
 import {
   type BuiltInFunction,
@@ -79,7 +79,8 @@ function operandText(part: GuardCondition): string {
 const computedPlaceholder = '(computed)';
 
 /**
- * Meaningless names that JavaScript gives an anonymous function after the property that holds it.
+ * Names that JavaScript infers for an anonymous function from the property that holds it. They say
+ * nothing about the function.
  */
 const inferredNames: ReadonlySet<string> = new Set([
   '',
@@ -140,7 +141,10 @@ const builtinFormatters: Readonly<Record<string, (action: BuiltInFunction) => re
     [builtInActionTypes.enqueueActions]: () => ['enqueueActions'],
   };
 
-/** Returns an action's display name; undefined for XState's internal actions for `after`. */
+/**
+ * Returns an action's display name, or undefined for an action that XState adds to implement
+ * `after`.
+ */
 export function actionName(action: unknown): string | undefined {
   if (typeof action === 'string') return action;
   if (isInternalDelayAction(action as BuiltInFunction)) return undefined;

@@ -32,7 +32,7 @@ const { runs } = assertLaws({
 });
 console.log(`${runs} simulated clusters passed`);
 
-// A coin survives the leader that accepted it.
+// An inserted coin still counts after the leader that accepted it has failed.
 const cluster = await createCluster({ servers: 3, stateMachine: machines });
 try {
   const leader = cluster.leader();

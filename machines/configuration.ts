@@ -1,5 +1,5 @@
 /**
- * Cluster membership, including joint configurations (§6), and its encoding in a log entry.
+ * Defines cluster membership, including joint configurations (§6), and encodes it for the log.
  *
  * Normally only `members` is set. During a change `outgoing` holds the old members, and every
  * decision needs a majority of each set.
@@ -18,7 +18,10 @@ export interface Member {
 
 /** The fields of a configuration that record current and past membership changes. */
 export interface ChangeRecord {
-  /** The target voters of the change in progress, or empty. Stored so any leader can finish it. */
+  /**
+   * The voters that the change in progress aims for, or empty if there is no change. They are
+   * stored so that any leader can finish the change.
+   */
   readonly wanted: readonly ServerId[];
   /**
    * Every id that was ever removed. Ids are never reused, so an old server's votes and
@@ -72,9 +75,9 @@ export type ConfigurationContent = Pick<Configuration, 'members' | 'outgoing'> &
   Partial<ChangeRecord>;
 
 /**
- * Encodes a configuration entry as JSON, since these entries are rare, small and useful for
- * debugging. Before the first change only `members` and `outgoing` are written, which keeps the
- * format of the first release.
+ * Encodes a configuration entry. JSON is used because these entries are rare and small, and
+ * readable ones help with debugging. Until the first membership change only `members` and
+ * `outgoing` are written, which keeps the format of the first release.
  */
 export function encodeConfiguration(config: ConfigurationContent): Uint8Array {
   const { members, outgoing, wanted, retired, level = noChanges.level, founding } = config;

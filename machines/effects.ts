@@ -27,7 +27,7 @@ export interface Persist {
   readonly number: number;
   readonly currentTerm: number;
   readonly votedFor: ServerId | undefined;
-  /** Whether term or vote changed since the previous write. */
+  /** Whether the term or the vote has changed since the previous write. */
   readonly isVote: boolean;
   /** If set, the log is reset to start after this entry, which a stored snapshot covers (§7). */
   readonly base?: LogBase | undefined;
@@ -55,7 +55,7 @@ export interface Apply {
   readonly commitIndex: number;
 }
 
-/** The reads of `batch` may be served once `readIndex` has been applied (§8). */
+/** Confirms a batch of reads. They may be served once `readIndex` has been applied (§8). */
 export interface ConfirmReads {
   readonly type: 'confirmReads';
   readonly batch: number;

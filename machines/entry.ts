@@ -30,8 +30,8 @@ export interface ProposedEntry {
   /** The request's sequence number in its session. Ignored if there is no session. */
   readonly sequence: number;
   /**
-   * The lowest sequence whose result the client still awaits. Cached results below it may be
-   * discarded.
+   * The lowest sequence number whose result the client still awaits. Cached results with lower
+   * numbers may be discarded.
    */
   readonly firstUnacknowledged: number;
   readonly bytes: Uint8Array;

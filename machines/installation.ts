@@ -57,7 +57,7 @@ export function chunkTaken({ from, term, base, offset, bytes, isLast }: Chunk): 
   return { leaderId: from, term, base, state, offset: offset + bytes.length };
 }
 
-/** Whether the chunk being written is the one identified by `base` and `offset`. */
+/** Whether the chunk identified by `base` and `offset` is currently being written. */
 export function isStoring(
   installation: Installation | undefined,
   base: LogBase,

@@ -1,4 +1,4 @@
-/** The leader's volatile state for one term, including the progress of each follower. */
+/** Defines the leader's volatile state for one term, including the progress of each follower. */
 
 import type { ServerId } from './entry.js';
 import { createPatcher } from './patch.js';
@@ -30,11 +30,14 @@ export interface Leadership {
   readonly beatMs: number;
   /** Whether the next heartbeat is scheduled early to announce a new commit index. */
   readonly isNoticeDue: boolean;
-  /** Followers that get their entries late and in batches, because of the `thrifty` setting. */
+  /**
+   * The deferred followers: those that get their entries late and in batches, because of the
+   * `thrifty` setting.
+   */
   readonly spared: readonly ServerId[];
   /** The leadership transfer in progress, if any (thesis §3.10). */
   readonly transfer: Transfer | undefined;
-  /** Whether TimeoutNow was sent in this term, which invalidates leases. */
+  /** Whether this leader has sent TimeoutNow in this term. If so, it can no longer hold a lease. */
   readonly hasToldTimeoutNow: boolean;
 }
 

@@ -150,8 +150,8 @@ export class Log {
   }
 
   /**
-   * Returns the first index of the term that the entry at `index` belongs to (§5.3, conflicting
-   * term).
+   * Returns the index of the first entry that has the same term as the entry at `index`. Used for
+   * the conflict hint of a rejection (§5.3).
    */
   firstIndexOfTermAt(index: number): number {
     const term = this.termAt(index);
@@ -175,8 +175,9 @@ export class Log {
   }
 
   /**
-   * Returns chunks that are safe to append to: the shared ones if this log ends where they end,
-   * otherwise a copy of the list with the last chunk cut to this log's end.
+   * Returns chunks that are safe to append to. If no other version of the log has appended past
+   * this log's end, these are the shared chunks. Otherwise they are a copy, with the last chunk cut
+   * at this log's end.
    */
   #writableChunks(): Entry[][] {
     const length = this.lastIndex + 1 - this.#firstChunkIndex;

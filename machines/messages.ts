@@ -37,7 +37,10 @@ export interface RequestVoteRequest extends Envelope {
   readonly term: number;
   readonly lastLogIndex: number;
   readonly lastLogTerm: number;
-  /** True for a leadership transfer: voters respond even if they hear a leader (thesis §4.2.3). */
+  /**
+   * True if a leadership transfer started this election. Voters then respond even if they have
+   * recently heard from a leader (thesis §4.2.3).
+   */
   readonly isTransfer: boolean;
 }
 
@@ -80,7 +83,7 @@ export interface AppendEntriesResponse extends Envelope {
   readonly configurationIndex: number;
 }
 
-/** A snapshot chunk, for a follower that needs compacted entries (§7, Figure 13). */
+/** A snapshot chunk, for a follower that needs entries that were compacted away (§7, Figure 13). */
 export interface InstallSnapshotRequest extends Envelope {
   readonly type: 'InstallSnapshotRequest';
   readonly term: number;

@@ -1,4 +1,7 @@
-/** Copies the server context with changes, quickly, since every step does so. See `patch.ts`. */
+/**
+ * Copies the server context with some fields changed. Every step does this, so it must be fast. See
+ * `patch.ts`.
+ */
 import type { ServerContext } from './context.js';
 import { createPatcher } from './patch.js';
 

@@ -36,14 +36,14 @@ export interface Progress {
   readonly matchIndex: number;
   /** Next index to send (Figure 2). */
   readonly nextIndex: number;
-  /** While probing: whether the probe is in flight. */
+  /** While probing: whether a probe request has been sent and is still unanswered. */
   readonly isProbed: boolean;
   /** While replicating: the unacknowledged requests, oldest first. */
   readonly inFlight: readonly InFlightRequest[];
   readonly bytesInFlight: number;
   /**
-   * Time of the last progress, in ms on the monotonic clock: when `matchIndex` advanced, or when a
-   * request was sent while none was in flight.
+   * When replication last made progress, in ms on the monotonic clock. It is updated when
+   * `matchIndex` advances, and when a request is sent while none is in flight.
    */
   readonly movedMs: number;
   /** While snapshotting: the snapshot being sent. */
@@ -183,8 +183,8 @@ export function compacted(progress: Progress, base: LogBase, nowMs: number): Pro
 
 /**
  * Returns a heartbeat's `prevLogIndex`. Normally this is the last index sent, so that the heartbeat
- * detects lost messages. While much data is in flight and progressing, it is `matchIndex`, so that
- * the heartbeat may overtake large entries without being rejected.
+ * detects lost messages. If much data is in flight and replication is making progress, it is
+ * `matchIndex` instead. The heartbeat can then overtake large entries without being rejected.
  */
 export function heartbeatIndex(progress: Progress, nowMs: number, settings: Settings): number {
   const { state, matchIndex, nextIndex, bytesInFlight, movedMs } = progress;

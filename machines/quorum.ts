@@ -7,7 +7,10 @@ import type { ServerId } from './entry.js';
 /** The voter ids of each half of a configuration: one list, or two while it is joint. */
 export type Halves = readonly (readonly ServerId[])[];
 
-/** Whether the voters that satisfy `agrees` are a majority of every half. False without voters. */
+/**
+ * Whether the voters that satisfy `agrees` are a majority of every half of the configuration.
+ * Returns false if there are no voters.
+ */
 export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boolean {
   for (const voters of halves) {
     let count = 0;
@@ -17,7 +20,7 @@ export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boo
   return halves.length > 0;
 }
 
-/** Whether the rejections make a quorum impossible. */
+/** Whether so many voters refuse that a quorum is impossible. */
 export function isLost(halves: Halves, refuses: (id: ServerId) => boolean): boolean {
   return !isQuorum(halves, (id) => !refuses(id));
 }

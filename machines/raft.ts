@@ -1,6 +1,6 @@
 /**
- * The XState `setup` shared by all roles: every guard and action, named as in the paper (Figure 2)
- * or raft.tla. The implementations are in `rules/`.
+ * Defines the XState `setup` that all roles share. It lists every guard and action, named as in the
+ * paper (Figure 2) or raft.tla. The implementations are in `rules/`.
  */
 import { raise, setup } from 'xstate';
 import type { EventOf, ServerContext, ServerEvent, ServerInput } from './context.js';

@@ -1,6 +1,6 @@
 /**
- * A cached transition table for each state, with guard and rule names resolved to functions. It
- * saves the lookups that XState repeats for every event.
+ * Builds and caches a transition table for each state, with guard and rule names resolved to
+ * functions. The table saves the lookups that XState repeats for every event.
  */
 import type { AnyStateNode } from 'xstate';
 import type { ServerContext, ServerEvent } from './context.js';
@@ -74,7 +74,10 @@ function resolveTransition(
   };
 }
 
-/** Whether a guard can be called directly. XState must evaluate `and`, `or`, `not`, `stateIn`. */
+/**
+ * Whether a guard can be called directly. `and`, `or`, `not` and `stateIn` cannot, because only
+ * XState can evaluate them.
+ */
 function isPlainGuard(guard: unknown): boolean {
   if (typeof guard !== 'function') return false;
   const { guards, stateValue } = guard as BuiltInFunction;

@@ -4,7 +4,10 @@
 export interface Settings {
   /** The leader's heartbeat interval. */
   readonly heartbeatMs: number;
-  /** How long the leader waits for entries to carry a new commit index before it sends it alone. */
+  /**
+   * How long the leader waits for new entries that could carry a new commit index to the followers.
+   * After this time it sends the index in a heartbeat.
+   */
   readonly commitNoticeMs: number;
   /** Bounds of the random election timeout (§5.2). */
   readonly electionTimeoutMinMs: number;
@@ -16,7 +19,7 @@ export interface Settings {
   readonly entriesPerMessageMax: number;
   /** Maximum payload bytes in one request. A larger entry is sent alone. */
   readonly bytesPerMessageMax: number;
-  /** Maximum unacknowledged requests with entries, per follower. */
+  /** Maximum number of unacknowledged requests that carry entries, per follower. */
   readonly messagesInFlightMax: number;
   /** Maximum unacknowledged payload bytes, per follower. */
   readonly bytesInFlightMax: number;

@@ -29,8 +29,8 @@ export interface Stepper {
 }
 
 /**
- * Creates a stepper and returns it with the initial effects. `machine` may be a mutant created with
- * `provide`.
+ * Creates a stepper and returns it with the initial effects. Tests may pass a deliberately altered
+ * `machine`, created with `provide`.
  */
 export function createStepper(
   input: ServerInput,

@@ -176,7 +176,10 @@ export interface BuiltInActionParams {
   readonly input: unknown;
 }
 
-/** A built-in action or guard: a function that carries its creator's arguments as properties. */
+/**
+ * A built-in action or guard. It is a function whose properties hold the arguments with which it
+ * was created.
+ */
 export interface BuiltInFunction {
   readonly type?: unknown;
   readonly name?: unknown;

@@ -8,12 +8,15 @@ import { lookup } from '../../actors/transport/tcp/nodeHostResolver.js';
 import { CliError } from '../cliError.js';
 import { addressText } from '../optionValues.js';
 
-/** Default timeout for replies. A server itself gives up on a command after 5,000 ms. */
+/**
+ * The default reply timeout. It is longer than the 5,000 ms after which a server gives up on a
+ * command.
+ */
 export const defaultReplyTimeoutMs = 10_000;
 
 /**
  * Sends the commands as one pipeline, preceded by AUTH if there is a password. Rejects with a
- * {@link CliError}.
+ * {@link CliError} on failure.
  */
 export async function sendRedisCommands(
   address: Address,

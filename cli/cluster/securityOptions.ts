@@ -14,7 +14,7 @@ export interface ProtectionOptions {
   readonly tlsKey?: string;
   /** Servers only: path of the CA certificate for native clients. */
   readonly tlsClientCa?: string;
-  /** Path of the token that native clients must present. */
+  /** Path of the file with the token that native clients must present. */
   readonly clientTokenFile?: string;
   readonly plainTextBeyondLoopback?: boolean;
 }

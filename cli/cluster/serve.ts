@@ -26,7 +26,7 @@ import { statusIntervalMs } from './supervisorMessages.js';
 const shutdownGraceMs = 5_000;
 
 export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOptions {
-  /** As for `init`. Default: the addresses stored in the folder. */
+  /** The addresses of all servers, as for `init`. Default: those stored in the data folder. */
   readonly servers?: InitOptions['servers'];
   /** Where to listen for other servers. Default: this server's address in `servers`. */
   readonly listen?: Address;
@@ -48,7 +48,7 @@ export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOp
   readonly join?: readonly Address[];
   /** The advertised address. Default: `listen`. */
   readonly address?: Address;
-  /** Whether `start` spawned this process and expects reports over IPC. */
+  /** Whether `raftchart start` spawned this process and expects reports over IPC. */
   readonly supervised?: boolean;
 }
 
@@ -93,8 +93,8 @@ async function prepareFolder(options: ServeOptions): Promise<readonly string[]> 
 }
 
 /**
- * Reads the TLS and token files now, so that errors surface early. Returns a factory that takes the
- * hosted groups.
+ * Returns a function that creates the server for a list of hosted groups. The TLS and token files
+ * are read immediately, so that errors surface early.
  */
 function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[]) => KvServer {
   const { id, cluster, servers = {}, listen, data, redis, password, drainMs } = options;
@@ -121,8 +121,8 @@ function serverFactory(options: ServeOptions): (groups: readonly KvGroupOptions[
 }
 
 /**
- * Scales all timeouts in the proportions of the defaults, so that one option tunes for a slow
- * network.
+ * Derives all timeouts from the election timeout, in the same proportions as the defaults. One
+ * option is then enough to tune a server for a slow network.
  */
 function settingsOf(electionTimeoutMs: number | undefined): Partial<Settings> | undefined {
   if (electionTimeoutMs === undefined) return undefined;
@@ -146,7 +146,7 @@ async function runUntilStopped(
   let failure: Error | undefined;
   const stopped = new Promise<void>((resolve) => {
     const stop = (mode: StopMode): void => {
-      // A repeated signal must not interrupt a handover in progress.
+      // A repeated signal must not interrupt a leadership transfer in progress.
       if (isStopping && mode === 'handOver') return;
       if (!isStopping) forceExitAfter(options.drainMs + shutdownGraceMs, supervisor);
       isStopping = true;
@@ -167,7 +167,7 @@ async function runUntilStopped(
   });
   server.onNotice((notice) => supervisor.report({ type: 'notice', notice }));
   const start = promisify((done: (error: Error | undefined) => void) => server.start(done));
-  // A stop during startup makes `start` fail, which is not an error.
+  // A stop request during startup makes `start()` fail. That failure is not an error.
   await start().catch((error) => isStopping || throwAsCliError(error));
   const stopReporting = reportStatusChanges(server, supervisor);
   if (server.status().members.length === 0) for (const line of instructions) console.log(line);
@@ -187,8 +187,8 @@ function forceExitAfter(timeoutMs: number, supervisor: Supervisor): void {
 }
 
 /**
- * Reports changes of role, term or leader immediately, and of indexes periodically. Returns a
- * function that stops the timer.
+ * Reports a change of role, term or leader immediately. Changes of the log indexes are reported on
+ * a timer. Returns a function that stops the timer.
  */
 function reportStatusChanges(server: KvServer, supervisor: Supervisor): () => void {
   let lastReported = '';

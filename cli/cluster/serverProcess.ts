@@ -1,4 +1,7 @@
-/** A server process of `start`, which reports its status and receives the stop command over IPC. */
+/**
+ * Manages one server process that `raftchart start` has spawned. The process reports its status and
+ * receives the stop command over IPC.
+ */
 import process from 'node:process';
 import type { Status } from '../../actors/observing/status.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';

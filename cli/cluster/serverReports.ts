@@ -36,7 +36,7 @@ export function fetchReports(
   );
 }
 
-/** Fetches one server's report. Rejects with a {@link CliError}. */
+/** Fetches one server's status report. Rejects with a {@link CliError} on failure. */
 export async function fetchReport(
   address: Address,
   password: string | undefined,
@@ -51,8 +51,8 @@ export async function fetchReport(
 }
 
 /**
- * Returns the report of the leader with the highest term. A deposed leader may still claim the
- * role.
+ * Returns the leader's report. A deposed leader may still claim to lead, so the report with the
+ * highest term is chosen.
  */
 export function leaderReport(results: readonly ReportResult[]): KvReport | undefined {
   const leaders = results.flatMap(({ report }) => (report?.role === 'leader' ? report : []));

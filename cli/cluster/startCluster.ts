@@ -50,21 +50,21 @@ export interface StartOptions extends PlanOptions {
 }
 
 /**
- * Notices are delayed by this time, and dropped if the server that they concern turns out to be
- * down.
+ * How long a notice is held back. If the server that it concerns turns out to be down during this
+ * time, the notice is dropped.
  */
 const noticeDelayMs = 1_000;
 
 /**
- * Runs the cluster until a signal stops it. Rejects with a CliError if it cannot start or all
- * servers are down, and leaves no process behind.
+ * Runs the cluster until a signal stops it. Rejects with a `CliError` if the cluster cannot start
+ * or all servers are down. No process is left behind in either case.
  */
 export async function startCluster(options: StartOptions): Promise<void> {
   const storedPlan = await planFromData(options);
   const fullPlan = storedPlan ?? clusterPlan(options);
   let cluster: LocalCluster | undefined;
   let isStopped = false;
-  // Registered first, or Ctrl-C could leave the cluster partly bootstrapped.
+  // Register the handlers first. Otherwise Ctrl-C could leave the cluster partly bootstrapped.
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(signal, () => {
       isStopped = true;
@@ -222,8 +222,8 @@ class LocalCluster {
 }
 
 /**
- * Rejects with a {@link CliError} that names the first unavailable port. A port that is taken after
- * this check is reported by its server.
+ * Checks that the cluster's ports are free. Rejects with a {@link CliError} that names the first
+ * unavailable one. If a port is taken after this check, the server that needs it reports the error.
  */
 async function assertPortsFree({ servers }: ClusterPlan, groups = 1): Promise<void> {
   for (const { id, redisPort, raftPort } of servers) {
@@ -303,7 +303,9 @@ async function findServerFolders(data: string, cluster: string) {
   return folders;
 }
 
-/** Returns undefined for a server on another machine. */
+/**
+ * Converts a member to a server to start locally. Returns undefined if it is on another machine.
+ */
 function toPlannedServer({ id, address }: Member, folder: string): PlannedServer | undefined {
   const parsed = parseAddress(address);
   if (parsed === undefined || !isLoopback(parsed)) return undefined;

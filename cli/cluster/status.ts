@@ -67,8 +67,8 @@ function formatStatus({ json }: StatusOptions, results: readonly ReportResult[])
 type Cell = string | number | null | undefined;
 
 /**
- * A column, and how to compute its cell from a server's report and the leader's view of that
- * server.
+ * A column of the status table. It computes each cell from a server's own report and from what the
+ * leader reports about that server.
  */
 interface StatusColumn extends Column {
   cellOf(report: KvReport, follower: KvReport['followers'][string] | undefined): Cell;
@@ -89,7 +89,9 @@ const statusColumns: readonly StatusColumn[] = [
   { title: 'MEMORY', align: 'right', cellOf: memoryPercent },
 ];
 
-/** Returns a header and a line per server and group. Unknown values are dashes. */
+/**
+ * Returns a table with a header and one line per server and group. Unknown values appear as dashes.
+ */
 export function statusTable(results: readonly ReportResult[]): string[] {
   const groupNames = new Set(results.flatMap(({ report }) => Object.keys(report?.groups ?? {})));
   const address: Column = { title: 'REDIS CLIENTS', align: 'left' };

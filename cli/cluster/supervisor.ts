@@ -1,6 +1,6 @@
 /**
- * The supervisor of a `serve` process, which receives its reports and stops it: either the terminal
- * or the parent `start` process.
+ * Connects a `serve` process to its supervisor, which is either the terminal or the parent `start`
+ * process. The supervisor receives the server's reports and tells it when to stop.
  */
 import process from 'node:process';
 import type { Status } from '../../actors/observing/status.js';
@@ -8,7 +8,7 @@ import type { ServerId } from '../../machines/entry.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervisorMessages.js';
 
-/** Whether a leader transfers leadership before it stops. */
+/** How a server stops: `handOver` makes a leader transfer leadership first, and `now` does not. */
 export type StopMode = 'handOver' | 'now';
 
 /** Receives a server's reports, and requests its shutdown. */
@@ -21,8 +21,8 @@ export interface Supervisor {
 }
 
 /**
- * npm forwards a signal that its children already received from the terminal. Signals within this
- * time of the first count as duplicates.
+ * Signals that arrive within this time of the first one count as duplicates. They occur because npm
+ * forwards a signal that its children already received from the terminal.
  */
 const duplicateSignalWindowMs = 300;
 

@@ -5,7 +5,7 @@ import type { Notice } from '../../services/kv/nodeKvServer.js';
 /** A process's status in each group that it hosts, by group name. */
 export type GroupStatuses = Readonly<Record<string, Status>>;
 
-/** From a server to `start`. */
+/** A message from a server process to its parent, `raftchart start`. */
 export type ServerMessage =
   /** The server accepts Redis clients. */
   | { readonly type: 'listening' }
@@ -15,10 +15,10 @@ export type ServerMessage =
   | { readonly type: 'status'; readonly status: Status; readonly groups: GroupStatuses }
   | { readonly type: 'notice'; readonly notice: Notice };
 
-/** From `start` to a server. */
+/** A message from `raftchart start` to one of its server processes. */
 export interface SupervisorCommand {
   readonly type: 'stop';
 }
 
-/** Interval at which a server reports changed indexes. */
+/** How often a server checks its log indexes and reports any that changed. */
 export const statusIntervalMs = 250;

@@ -15,16 +15,21 @@ import {
 export interface TransferOptions extends ServersOptions {
   /** The new leader. Default: the server with the longest log. */
   readonly to?: ServerId;
-  /** Default: the first group of these servers. */
+  /** The group whose leader is changed. Default: the first group of these servers. */
   readonly group?: string;
 }
 
-/** Ample time: a transfer takes a round trip or two, or is aborted after an election timeout. */
+/**
+ * This is generous: a transfer takes a round trip or two, or is aborted after an election timeout.
+ */
 const transferTimeoutMs = 10_000;
 const pollIntervalMs = 10;
 const replyTimeoutMs = 2_000;
 
-/** Prints the new leader and the time taken. Rejects with a {@link CliError}. */
+/**
+ * Transfers leadership, and prints the new leader and the time taken. Rejects with a {@link
+ * CliError} on failure.
+ */
 export async function transferLeadership(options: TransferOptions): Promise<void> {
   const { to, password, group } = options;
   const results = await fetchGroupReports(options);

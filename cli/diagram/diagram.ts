@@ -24,9 +24,9 @@ import type { DiagramFormat } from './diagramNames.js';
 import { badInput, type DiagramSource, diagramSource } from './diagramSource.js';
 
 export interface DiagramOptions {
-  /** Default: inferred from the extension of `out`, or svg. */
+  /** The output format. Default: inferred from the extension of `out`, or else `svg`. */
   readonly format?: DiagramFormat;
-  /** Draw only this top-level state. */
+  /** The name of a top-level state. If set, only that state is drawn. */
   readonly role?: string;
   /** The names of the states to mark as active. */
   readonly active?: readonly string[];
@@ -64,7 +64,7 @@ const formatsByExtension: Readonly<Record<string, DiagramFormat>> = {
   '.plantuml': 'plantuml',
 };
 
-/** Resolves once the output is written. */
+/** Exports the chart `name`, and resolves once the output is written. */
 export async function diagram(name: string, options: DiagramOptions): Promise<void> {
   const { out, theme, role } = options;
   const format = options.format ?? formatOf(out);
@@ -93,7 +93,9 @@ function transformedChart(
   return active === undefined ? part : withOptionErrors('--active', () => withActive(part, active));
 }
 
-/** Reports an unknown state name as bad input for `option`. */
+/**
+ * Calls `transform`. If it fails on an unknown state name, reports that as bad input for `option`.
+ */
 function withOptionErrors(option: string, transform: () => Chart): Chart {
   try {
     return transform();
@@ -170,7 +172,7 @@ function isSimulationResult(text: string): boolean {
   try {
     return typeof JSON.parse(text).transitions === 'object';
   } catch {
-    // The parser reports invalid JSON later, with its position.
+    // Invalid JSON is reported later by the coverage parser, which also gives the position.
     return false;
   }
 }

@@ -1,4 +1,7 @@
-/** The names of the formats and built-in charts, which the CLI lists without loading them. */
+/**
+ * Lists the names of the formats and built-in charts, so that the CLI can show them without loading
+ * the diagram code.
+ */
 
 export const diagramFormats = ['svg', 'mermaid', 'dot', 'json', 'scxml', 'plantuml'] as const;
 

@@ -71,7 +71,10 @@ async function loadExports(file: string): Promise<Readonly<Record<string, unknow
   }
 }
 
-/** Returns the export with this name or, without a name, the default export or the only machine. */
+/**
+ * Returns the exported machine with the given name. Without a name, returns the default export, or
+ * else the only machine that the module exports.
+ */
 function selectMachine(
   exported: Readonly<Record<string, unknown>>,
   file: string,
@@ -101,7 +104,10 @@ function selectMachine(
   throw badInput(`${file}: it exports several machines; choose one of ${choice}`);
 }
 
-/** Recognizes a machine from any copy of XState 5 by its `root`, which version 4 lacks. */
+/**
+ * Whether an export is an XState 5 machine, even from another copy of the package. It checks for
+ * `root`, which XState 4 machines lack.
+ */
 function isMachineEntry(entry: [string, unknown]): entry is [string, AnyStateMachine] {
   const [, value] = entry;
   if (typeof value !== 'object' || value === null) return false;

@@ -2,7 +2,7 @@
 import { defaultWorkerCount } from '../../services/mapReduce/node/nodeWorkerCount.js';
 import type { MapReduceInvocation } from './mapReduceOptions.js';
 
-/** Runs a subcommand to completion. Rejects with a `CliError`. */
+/** Runs a subcommand to completion. Rejects with a `CliError` on failure. */
 export async function mapReduce(invocation: MapReduceInvocation): Promise<void> {
   switch (invocation.type) {
     case 'run':
@@ -22,7 +22,10 @@ export async function mapReduce(invocation: MapReduceInvocation): Promise<void> 
   }
 }
 
-/** Starts the worker processes first, so that they boot while the coordinator's modules load. */
+/**
+ * Runs a job. The worker processes start first, so that they boot while the coordinator's modules
+ * load.
+ */
 async function run({
   files,
   options,

@@ -1,4 +1,4 @@
-/** `raftchart mapreduce status` and `cancel`, for the jobs of a running cluster. */
+/** `raftchart mapreduce status` and `cancel`: show or cancel the jobs of a running cluster. */
 import { jobProgress, leftOut } from '../../services/mapReduce/job/jobProgress.js';
 import { boardAt, jobAt } from '../../services/mapReduce/mapReduceMachines.js';
 import { cancelJob, unknownJobError } from '../../services/mapReduce/node/nodeCancelJob.js';
@@ -10,7 +10,7 @@ import { jobProgressLines, skippedLine } from './mapReduceProgress.js';
 
 type JobsInvocation = Extract<MapReduceInvocation, { type: 'status' | 'cancel' }>;
 
-/** Runs the subcommand and prints the result. Rejects with a `CliError`. */
+/** Runs the subcommand and prints the result. Rejects with a `CliError` on failure. */
 export async function mapReduceJobs(invocation: JobsInvocation): Promise<void> {
   const connection = mapReduceClient(invocation.options);
   try {

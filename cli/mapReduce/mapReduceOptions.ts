@@ -15,7 +15,7 @@ export interface MapReduceRunOptions extends Omit<JobClusterOptions, 'cluster'> 
   readonly app: string;
   readonly set: Parameters;
   readonly reduce: number;
-  /** Default: one per processor, or 0 with a cluster. */
+  /** The number of worker processes. Default: one per processor, or 0 if a cluster is given. */
   readonly workers?: number;
   readonly out: string;
   readonly splitBytes?: number;

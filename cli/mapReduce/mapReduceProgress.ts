@@ -1,4 +1,7 @@
-/** The progress display of `mapreduce run`: redrawn on a terminal, otherwise one line per stage. */
+/**
+ * Displays the progress of `mapreduce run`. On a terminal the display is redrawn in place.
+ * Otherwise it prints one line per stage.
+ */
 
 import { oneLine } from '../../actors/oneLine.js';
 import { formatLocation, type JobPlan } from '../../services/mapReduce/job/jobPlan.js';
@@ -14,7 +17,7 @@ import { ThrottledLines } from '../terminal/throttledLines.js';
 const barLength = 24;
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
-/** After this time without a started task, in ms, the display suggests starting workers. */
+/** If no task has started after this many ms, the display suggests starting workers. */
 const noWorkerHintMs = 5_000;
 
 /** Formats a size with a suitable unit. */
@@ -30,7 +33,10 @@ function rateText(bytes: number, seconds: number): string {
   return `${sizeText(seconds > 0 ? bytes / seconds : 0)}/s`;
 }
 
-/** Formats skipped input. The reason comes from user code, so it is reduced to one line. */
+/**
+ * Describes a skipped part of the input. The reason comes from user code, so it is reduced to one
+ * line.
+ */
 export function skippedLine({ name, from, to, reason }: LeftOut): string {
   return `skipped: ${formatLocation({ name, from, to })}: ${oneLine(reason)}`;
 }
@@ -82,7 +88,7 @@ export function jobSummaryLines(progress: JobProgress, plan: JobPlan): string[] 
   ];
 }
 
-/** Returns a hint to start workers if a job has waited too long for its first one. */
+/** Returns a hint to start workers if a job has waited too long for its first worker. */
 export function noWorkerLine(
   { stages, elapsedMs }: JobProgress,
   addresses: string,

@@ -29,7 +29,7 @@ import {
   skippedLine,
 } from './mapReduceProgress.js';
 
-/** Runs the job, and prints its progress and a summary. Rejects with a `CliError`. */
+/** Runs the job, and prints its progress and a summary. Rejects with a `CliError` on failure. */
 export async function mapReduceRun(
   files: readonly string[],
   options: MapReduceRunOptions,
@@ -85,7 +85,10 @@ function jobOptionsOf(
   };
 }
 
-/** Waits for the job. A stop signal cancels a local job, and detaches from one on a cluster. */
+/**
+ * Waits for the job to end. A stop signal cancels a local job. For a job on a cluster, it only ends
+ * the wait.
+ */
 async function waitForJob(
   run: MapReduceRun,
   { cluster }: MapReduceRunOptions,

@@ -16,7 +16,7 @@ import { addressText } from '../optionValues.js';
 import { StopSignals } from '../terminal/stopSignals.js';
 import type { MapReduceServeOptions } from './mapReduceOptions.js';
 
-/** Resolves when the server has stopped. Rejects with a {@link CliError}. */
+/** Runs the server until it is stopped. Rejects with a {@link CliError} on failure. */
 export async function mapReduceServe(options: MapReduceServeOptions): Promise<void> {
   const { id, cluster, servers, data } = options;
   const transport = transportOf(options);
@@ -46,7 +46,9 @@ export async function mapReduceServe(options: MapReduceServeOptions): Promise<vo
   await server.stop();
 }
 
-/** The TLS files are read when the transport opens, which also reports their errors. */
+/**
+ * Creates the transport. It reads the TLS files, and reports errors in them, only when it opens.
+ */
 function transportOf(options: MapReduceServeOptions) {
   const { listen } = options;
   const token = readTokenFile(options.clientTokenFile);

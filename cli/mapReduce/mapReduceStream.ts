@@ -1,6 +1,6 @@
 /**
- * `raftchart mapreduce map` and `reduce`: run an app as filters for Hadoop Streaming, Spark's
- * `pipe` or a shell pipeline.
+ * `raftchart mapreduce map` and `reduce`: run an app's map or reduce function as a Unix filter, for
+ * Hadoop Streaming, Spark's `pipe` or a shell pipeline.
  */
 
 import { resolve } from 'node:path';
@@ -16,7 +16,10 @@ import type { StreamOptions } from './mapReduceOptions.js';
 /** The exit code that a shell reports for SIGPIPE. */
 const brokenPipeExitCode = 128 + 13;
 
-/** Filters standard input to standard output. Rejects with a `CliError`. */
+/**
+ * Runs the app's map or reduce function on standard input, and writes the result to standard
+ * output. Rejects with a `CliError` on failure.
+ */
 export async function mapReduceStream(
   type: 'map' | 'reduce',
   { app: name, set, separator, encoding }: StreamOptions,

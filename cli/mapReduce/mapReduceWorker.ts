@@ -9,7 +9,7 @@ import { StopSignals } from '../terminal/stopSignals.js';
 import { mapReduceClient } from './mapReduceClient.js';
 import type { MapReduceWorkerOptions } from './mapReduceOptions.js';
 
-/** Resolves after a stop signal. Rejects with a `CliError`. */
+/** Runs tasks until a stop signal arrives. Rejects with a `CliError` on failure. */
 export async function mapReduceWorker(options: MapReduceWorkerOptions): Promise<void> {
   const connection = mapReduceClient(options);
   const stop = new StopSignals();

@@ -12,7 +12,7 @@ export const verdictCodes = { held: 0, broken: 1, badInput: 2, undecided: 3 } as
 /** The invariant name under which an undecided linearizability check is reported. */
 const undecidedLaw = 'Linearizability (undecided)';
 
-/** Returns the exit code for these violated invariants. */
+/** Returns the command's exit code, given the names of the violated invariants. */
 export function verdictCode(broken: readonly string[]): number {
   if (broken.length === 0) return verdictCodes.held;
   return broken.every((law) => law === undecidedLaw) ? verdictCodes.undecided : verdictCodes.broken;
@@ -147,7 +147,9 @@ function formatNumber(value: number, digits = 0): string {
   });
 }
 
-/** Lists the untaken transitions. Those known to be unreachable are listed with the reason. */
+/**
+ * Lists the transitions that no run took. For one that is known to be unreachable, adds the reason.
+ */
 export function transitionLines({ taken, total, untaken }: Campaign['transitions']): string[] {
   if (total === 0) return [];
   const unexplained = untaken.filter((line) => unreachable[line] === undefined);

@@ -67,15 +67,15 @@ export interface CheckOptions {
   readonly model: HistoryModel;
   /** Prints the verdict as one JSON document. */
   readonly json?: boolean;
-  /** Gives up after this many configurations for one key. Default 1,000,000. */
+  /** The search gives up after visiting this many states for one key. Default: 1,000,000. */
   readonly states?: number;
 }
 
 const historyBytesMax = 256 * 1_024 * 1_024;
 
 /**
- * How many operations a violation shows from the longest valid order, and how many of those that
- * cannot follow that order.
+ * Limits two lists in the report of a violation: the operations from the longest valid order, and
+ * the operations that cannot follow that order.
  */
 const operationsShownMax = 5;
 const lineLengthMax = 200;
@@ -89,7 +89,10 @@ const exitCodes: Readonly<Record<Verdict['verdict'], number>> = {
   undecided: verdictCodes.undecided,
 };
 
-/** Checks `file` (`-` for stdin) and sets the exit code. Rejects with a `CliError` if invalid. */
+/**
+ * Checks the history in `file` (`-` for stdin) and sets the exit code. Rejects with a `CliError` if
+ * the input is invalid.
+ */
 export async function check(file: string, options: CheckOptions): Promise<void> {
   const { model, states = defaultLimits.states } = options;
   const text = inputText(file, historyBytesMax);

@@ -72,7 +72,10 @@ export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly json?: boolean;
 }
 
-/** Prints the result; exit code 1 for a violation. Rejects with a `CliError` for a bad prefix. */
+/**
+ * Runs the search, prints the result, and sets exit code 1 if it finds a violation. Rejects with a
+ * `CliError` if the `prefix` file is invalid.
+ */
 export async function explore(options: ExploreOptions): Promise<void> {
   const exploration = runExploration(options);
   if (options.json === true) console.log(JSON.stringify(explorationDocument(exploration)));

@@ -49,7 +49,10 @@ export interface PageFilesOptions {
   readonly html?: string;
   /** The path of the SVG diagram. */
   readonly svg?: string;
-  /** The number of forks to run from each of 60 points in time. The page shows how many fail. */
+  /**
+   * The number of forks (alternative continuations of the run) to simulate from each of 60 points
+   * in time. The HTML page shows how many of them fail.
+   */
   readonly futures?: number;
   /** Stops at this virtual time, in ms. */
   readonly until?: number;

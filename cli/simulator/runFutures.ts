@@ -1,4 +1,7 @@
-/** Runs the forks ("futures") of a run, and shows their progress. */
+/**
+ * Simulates forks ("futures") of a run, which are alternative continuations from a point in time,
+ * and shows the progress.
+ */
 import process from 'node:process';
 import { allLaws } from '../../properties/laws/allLaws.js';
 import { runningSum } from '../../properties/search/play.js';

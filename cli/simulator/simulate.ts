@@ -37,7 +37,7 @@ import { runFutures } from './runFutures.js';
 export interface SimulateOptions {
   readonly seed?: number;
   readonly runs: number;
-  /** Cluster sizes. */
+  /** The cluster sizes to simulate, in numbers of servers. */
   readonly servers?: readonly number[];
   readonly faults?: readonly FaultKind[];
   /** Stops after this many virtual minutes. */
@@ -48,7 +48,10 @@ export interface SimulateOptions {
   readonly json?: boolean;
   /** The folder for failure reports. */
   readonly out: string;
-  /** The number of forks to run from each of 60 points in a failing run; 0 for none. */
+  /**
+   * The number of forks (alternative continuations) to simulate from each of 60 points in time of a
+   * failing run; 0 for none.
+   */
   readonly futures: number;
 }
 

@@ -1,4 +1,4 @@
-/** Terminal lines that are redrawn in place. */
+/** Draws lines on a terminal, and redraws them in place. */
 
 /** The subset of `process.stdout` that is needed. */
 export interface TerminalOutput {

@@ -1,10 +1,14 @@
 /**
- * Prints the progress of a long operation: in place on a terminal, and otherwise a line per stage.
+ * Prints the progress of a long operation. On a terminal it is updated in place. Otherwise one line
+ * is printed per stage.
  */
 import process from 'node:process';
 import { LinesInPlace } from './linesInPlace.js';
 
-/** Without a terminal, consecutive lines that differ only in their numbers are printed once. */
+/**
+ * Returns a function that prints progress. Without a terminal, it skips a line that differs from
+ * the previous one only in its numbers.
+ */
 export function createProgressPrinter(): (text: string) => void {
   const { stdout } = process;
   const liveLines = stdout.isTTY ? new LinesInPlace(stdout) : undefined;

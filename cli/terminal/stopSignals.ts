@@ -4,8 +4,8 @@ import process from 'node:process';
 const signalNames = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Handles SIGINT, SIGTERM and SIGHUP until it is disposed. Meanwhile they do not terminate the
- * process.
+ * Catches SIGINT, SIGTERM and SIGHUP. Until this object is disposed, these signals do not terminate
+ * the process.
  */
 export class StopSignals {
   readonly #onSignal = (): void => this.#controller.abort();

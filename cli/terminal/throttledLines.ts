@@ -1,4 +1,4 @@
-/** Terminal lines that are redrawn in place after changes, at a limited rate. */
+/** Redraws terminal lines in place when they change, and limits how often that happens. */
 import { LinesInPlace, type TerminalOutput } from './linesInPlace.js';
 
 const redrawIntervalMs = 250;

@@ -1,4 +1,4 @@
-/** Draws a chart next to its source code, with the same names in the same colours in both. */
+/** Draws a chart next to its source code. Each name has the same colour in both. */
 
 import { maxOf } from '../../machines/arrays.js';
 import { type Chart, statesOf } from '../chart.js';

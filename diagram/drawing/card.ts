@@ -1,4 +1,6 @@
-/** Lays out the card of a state: its name, its properties, and its table of transitions. */
+/**
+ * Lays out a state's card, which is the content of its box: name, properties and transition table.
+ */
 
 import { maxOf } from '../../machines/arrays.js';
 import type { ChartState, ChartTransition } from '../chart.js';

@@ -1,6 +1,6 @@
 /**
- * The output of a layout and the input of the SVG writer: a chart with positions for everything.
- * Units are pixels at natural size; x grows to the right and y downwards.
+ * Defines a drawing: a chart with positions for everything. A layout produces it, and the SVG
+ * writer renders it. Units are pixels at natural size; x grows to the right and y downwards.
  */
 import type { ChartState } from '../chart.js';
 import type { TextLine } from './lines.js';
@@ -55,7 +55,10 @@ export interface PlacedEdge {
   readonly route: readonly Point[];
   readonly label: Box;
   readonly lines: readonly TextLine[];
-  /** Whether the edge is on the emphasized main path, from a state to its next sibling. */
+  /**
+   * Whether the edge is part of the main path, which leads from each state to its next sibling and
+   * is drawn with emphasis.
+   */
   readonly isMain: boolean;
   /** True if there is coverage data and none of the edge's transitions was taken. */
   readonly isNeverTaken: boolean;

@@ -1,6 +1,6 @@
 /**
  * Merges the transitions of a chart into edges, one per pair of states, and labels them. If many
- * events share a guard, the label shows only their number; the states' tables list them all.
+ * events share a guard, the label shows only how many there are. The states' tables list them all.
  */
 import { type Chart, type ChartState, type ChartTransition, statesOf } from '../chart.js';
 import type { TextLine } from './lines.js';
@@ -26,7 +26,10 @@ export function edgesOf(chart: Chart): readonly Edge[] {
   return mergeEdges(unmerged);
 }
 
-/** Returns the edges between top-level states, without their inner edges or the root's own. */
+/**
+ * Returns the edges between top-level states. Edges inside such a state, and those of the root, are
+ * left out.
+ */
 export function outerEdgesOf(chart: Chart): readonly Edge[] {
   const outermost = new Map(
     chart.states.flatMap((outer) => statesOf(outer).map(({ id }) => [id, outer.id] as const)),
@@ -76,7 +79,7 @@ export function isNeverTaken({ transitions }: Pick<Edge, 'transitions'>): boolea
 
 /**
  * Returns an edge's label, with events grouped by guard. If there are more than `unguardedMax`
- * unguarded events, it shows only their number.
+ * unguarded events, the label shows only how many there are.
  */
 export function labelOf(
   { transitions }: Pick<Edge, 'transitions'>,

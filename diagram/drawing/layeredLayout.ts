@@ -1,7 +1,7 @@
 /**
- * The layout of a detailed chart: nested boxes in layers, from the initial state down. It is
- * computed by the Eclipse Layout Kernel (`elkjs`), an optional peer dependency that is loaded only
- * for charts without a shipped layout.
+ * Lays out a detailed chart as nested boxes in layers, from the initial state down. The Eclipse
+ * Layout Kernel (`elkjs`) computes the layout. It is an optional peer dependency, loaded only for
+ * charts whose layout does not ship precomputed with this package.
  */
 
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
@@ -24,7 +24,10 @@ import { layoutKey, type PackedLayout, packLayout, unpackLayout } from './packed
 const dotSize = 10;
 const startPrefix = 'start of ';
 const margin = 14;
-/** Added to the position of states off the main path. Larger than any chart's number of states. */
+/**
+ * Added to the position of a state that is not on the main path, so that it sorts after those that
+ * are. It is larger than any chart's number of states.
+ */
 const offPathOffset = 1e6;
 
 const layoutOptions = {
@@ -72,7 +75,10 @@ export async function layeredLayout(chart: Chart, hasTables = true): Promise<Dra
   return drawingOf(chart, input, graph, ownLayouts[layoutKey(graph)] ?? (await runElk(graph)));
 }
 
-/** Returns a chart's layout key and its layout from `elkjs`, ignoring shipped layouts. */
+/**
+ * Computes a chart's layout with `elkjs`, even if a precomputed one exists. Returns it with the key
+ * under which it is stored.
+ */
 export async function computeLayout(chart: Chart): Promise<readonly [string, PackedLayout]> {
   const graph = graphOf(chart, layoutInputOf(chart));
   return [layoutKey(graph), await runElk(graph)];
@@ -92,7 +98,7 @@ async function loadElk() {
 
 type ElkOptions = Readonly<Record<string, string>>;
 
-/** The measured input of a layout. */
+/** The input of a layout, with the sizes of its parts already measured. */
 interface LayoutInput {
   readonly options: ElkOptions;
   readonly cards: ReadonlyMap<string, Card>;
@@ -221,7 +227,10 @@ function initialDotId(id: string): string {
   return startPrefix + id;
 }
 
-/** Returns all edges in the source order of their targets, which the layout preserves. */
+/**
+ * Returns all edges, sorted by where their targets appear in the source. The layout keeps this
+ * order.
+ */
 function edgesToPlace(
   chart: Chart,
   linesOf: (edge: Edge) => readonly TextLine[],
@@ -261,7 +270,7 @@ function elkEdgeOf({ from, to, lines, isMain: main }: EdgeToPlace, index: number
   return { id: String(index), sources: [from], targets: [to], labels, ...straight };
 }
 
-/** The longest sideways segment that counts as a kink. */
+/** A sideways segment up to this length counts as a kink, which `straightenRoute` removes. */
 const kinkMax = 16;
 /** The minimum distance between the end of an edge and a corner of its state. */
 const cornerClearance = 10;

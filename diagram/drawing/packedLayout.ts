@@ -1,6 +1,6 @@
 /**
- * Encodes a layout as a flat list of numbers in the order of its graph. The project ships its own
- * charts' layouts in this form, so drawing them needs no layout engine.
+ * Encodes a layout as a flat list of numbers, ordered like the nodes and edges of its graph. The
+ * layouts of the built-in charts ship in this form, so drawing them needs no layout engine.
  */
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
 import type { Box, Point } from './drawing.js';

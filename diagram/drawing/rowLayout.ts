@@ -1,7 +1,8 @@
 /**
- * The layout of an overview, as in Figure 4 of the Raft paper: the top-level states in one row, in
- * source order. An edge to the next state is a straight arrow. Other edges run in lanes below the
- * row, longer ones lower. The root's own transitions are in a table at the bottom.
+ * Lays out an overview, as in Figure 4 of the Raft paper: the top-level states in one row, in
+ * source order. An edge to the next state is a straight arrow. Other edges run in horizontal lanes
+ * below the row; the longer the edge, the lower its lane. The root's own transitions are in a table
+ * at the bottom.
  */
 
 import { maxOf, minOf } from '../../machines/arrays.js';
@@ -153,8 +154,8 @@ interface Lane {
 }
 
 /**
- * Routes edges below a row of states: down, across and up again. Longer edges run lower, and ports
- * are ordered so that nested edges do not cross. There must be no self-loops.
+ * Routes edges below a row of states: down, across and up again. Longer edges run lower. Their
+ * attachment points are ordered so that nested edges do not cross. There must be no self-loops.
  */
 function placeLanes(edges: readonly Edge[], row: readonly PlacedState[]): readonly PlacedEdge[] {
   const lanes = edges.map((edge) => laneOf(edge, row)).sort((a, b) => spanOf(a) - spanOf(b));

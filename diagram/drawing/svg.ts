@@ -83,7 +83,10 @@ function svgOfState(placed: PlacedState): readonly string[] {
     : [frame, ...svgOfTable(box, card), ...svgOfTexts(box, card)];
 }
 
-/** Draws the background of a table: the highlights of untaken rows, and the rulers. */
+/**
+ * Draws the background of a table: its horizontal rules, and a highlight on each transition that
+ * was never taken.
+ */
 function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonly string[] {
   return [
     ...neverTaken.map(

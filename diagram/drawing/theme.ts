@@ -1,6 +1,6 @@
 /**
- * The light and dark colours of the pictures, as a style sheet embedded in the SVG. It avoids CSS
- * variables, which some SVG renderers do not support.
+ * Defines the light and dark colours of the pictures as a style sheet that is embedded in the SVG.
+ * The sheet avoids CSS variables, which some SVG renderers do not support.
  */
 import { textFontSize } from './drawing.js';
 import type { Tone } from './lines.js';

@@ -110,7 +110,10 @@ function headOf(state: ChartState): readonly string[] {
   return state.states.length > 0 ? [`lhead=${clusterOf(state)}`] : [];
 }
 
-/** Returns the node that a state's arrows attach to: the state, or the dot in its cluster. */
+/**
+ * Returns the node that a state's arrows attach to: the state itself or, if it has children, the
+ * initial dot in its cluster.
+ */
 function anchorOf({ id, states }: ChartState): string {
   return states.length > 0 ? `start of ${id}` : id;
 }

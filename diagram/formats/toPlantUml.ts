@@ -136,7 +136,7 @@ function styleOf({ history, isActive }: ChartState): string {
   return stereotype + (isActive === true ? ' #fff3c4' : '');
 }
 
-/** Escapes the characters that are syntax in PlantUML as code points. */
+/** Replaces the characters that are syntax in PlantUML with their code points. */
 function escapeText(text: string): string {
   return withoutControls(text).replace(/[\\"<>~|#{}*&]|([_/-])(?=\1)/g, (character) => {
     return `<U+${character.codePointAt(0)!.toString(16).padStart(4, '0')}>`;

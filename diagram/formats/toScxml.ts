@@ -147,7 +147,7 @@ function delaysOf(state: ChartState, { ids }: WriteContext) {
   }));
 }
 
-/** A named delay becomes a variable, like a guard. */
+/** Returns the attributes for a delay. A named delay becomes a variable, as a guard does. */
 function delayOf(delay: number | string | undefined): Attributes {
   return typeof delay === 'number' ? { delay: `${delay}ms` } : { delayexpr: delay };
 }

@@ -6,7 +6,10 @@
 /** @typedef {Readonly<Record<string, number>>} Accounts */
 /** @typedef {{ readonly from?: string, readonly to: string, readonly amount: number }} Transfer */
 
-/** A reducer. A transfer returns the source's new balance, and a deposit the target's. */
+/**
+ * The bank as a reducer. A transfer returns the new balance of the source account. A deposit
+ * returns that of the target account.
+ */
 export const bank = {
   /** @type {Accounts} */
   initial: {},

@@ -19,7 +19,7 @@ for (const group of ['north', 'south']) {
   const stateMachine = () => sharded(accounts(), { group, isFirst: group === 'north', neighbours });
   groups[group] = await createCluster({ servers: 3, stateMachine });
 }
-// Accounts a to m stay in the north; n to z move to the south.
+// Accounts a to m stay on the cluster "north"; accounts n to z move to "south".
 const bank = new ShardedClient({ groups, machine: accounts() });
 await bank.move({ first: 13, last: 25, to: 'south' });
 

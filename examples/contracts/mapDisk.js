@@ -126,7 +126,7 @@ export class MapDisk {
   }
 }
 
-/** Opens bytes as a read-only file. They never change, because `writeAt` copies. */
+/** Wraps bytes as a read-only file. The bytes never change, because `writeAt` writes to a copy. */
 function readableFile(bytes) {
   return {
     length: bytes.length,

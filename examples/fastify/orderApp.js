@@ -34,7 +34,8 @@ export function orderApp({ server, machines }) {
     return toResponse(snapshot);
   });
 
-  // Liveness: fails only if the process hangs, which is all that a restart could fix.
+  // The liveness probe. It fails only if the process hangs, the one problem that a restart could
+  // fix.
   app.get('/live', () => ({ live: true }));
 
   app.get('/ready', (_, reply) => {

@@ -1,5 +1,5 @@
 /**
- * Three servers, four orders, and a leader that dies while all timers are pending: `node
+ * Runs four orders on three servers, and stops the leader while all timers are pending: `node
  * examples/order/leaderDies.js`. Each timer still fires exactly once.
  */
 import { createCluster, replicate } from 'raftchart';

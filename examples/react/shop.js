@@ -1,4 +1,4 @@
-/** A cluster of three servers inside the page, and the orders that it replicates. */
+/** Runs a cluster of three servers inside the page, and replicates the shop's orders on it. */
 import {
   bootstrapServer,
   createServer,
@@ -15,7 +15,9 @@ const ids = ['s1', 's2', 's3'];
 const addresses = Object.fromEntries(ids.map((id) => [id, id]));
 const newsMax = 6;
 
-/** A store for `useSyncExternalStore`, with the actions on servers and orders. */
+/**
+ * The shop's state, as a store for `useSyncExternalStore`. Its methods act on servers and orders.
+ */
 export class Shop {
   /** The delays of an order, for the progress bars. */
   delays;
@@ -117,7 +119,10 @@ export class Shop {
     return this.#machines.actor(connection, 'order', key);
   }
 
-  /** Any server forwards to the leader. Prefer a follower, which survives "Kill the leader". */
+  /**
+   * Picks a server to send to; any server forwards to the leader. A follower is preferred, because
+   * it survives the "Kill the leader" button.
+   */
   #pickServer() {
     const servers = [...this.#running.values()];
     const follower = servers.find((server) => server.status().role === 'follower');
@@ -145,7 +150,7 @@ export class Shop {
     this.#updateView({ news });
   }
 
-  /** Refreshes the status of each server. A stopped server keeps its last figures. */
+  /** Refreshes the status of each server. A stopped server keeps its last known status. */
   #refreshServers() {
     const servers = ids.map((id, i) => {
       const status = this.#running.get(id)?.status();

@@ -1,7 +1,7 @@
 /**
- * Leader election around a cron job: `node examples/recipes/electedCron.js`. Three workers
- * campaign, and only the leader runs the job. When it stops, another takes over without repeating a
- * tick.
+ * Runs a cron job on an elected leader: `node examples/recipes/electedCron.js`. Three workers
+ * campaign, and only the leader runs the job. When the leader stops, another worker takes over
+ * without repeating a tick.
  */
 import { createCluster, replicate } from 'raftchart';
 import { cron, election, every, lead, leaderOf, runCron } from 'raftchart/recipes';

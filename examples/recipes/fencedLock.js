@@ -6,7 +6,10 @@
 import { createCluster, replicate, systemClock } from 'raftchart';
 import { acquire, lock } from 'raftchart/recipes';
 
-/** The protected resource. It knows nothing about locks or clusters, only the highest token. */
+/**
+ * The protected resource. It knows nothing about locks or clusters. It only remembers the highest
+ * token that it has seen.
+ */
 class Printer {
   #highestToken = 0;
 

@@ -55,7 +55,10 @@ const clientSetup = setup({
     isCloseOverdue: guardFor<'wake'>(sessions.isCloseOverdue),
   },
   actions: {
-    /** Receives the effects of every rule as parameters. The stepper overrides it. */
+    /**
+     * Receives the effects of every rule as parameters. It does nothing here; the stepper overrides
+     * it.
+     */
     perform: (_args, _params: { effects: readonly ClientEffect[] }) => {},
 
     openSession: rule(sessions.openSession),

@@ -35,7 +35,7 @@ export interface ClientSettings {
   readonly unansweredMax: number;
   /** Maximum total size of outstanding requests, in bytes (default 64 MiB). */
   readonly unansweredBytesMax: number;
-  /** Timeout of one attempt, in ms (default 2,000). The request is then sent again. */
+  /** Timeout of one attempt, in ms (default 2,000). After it, the request is sent again. */
   readonly patienceMs: number;
   /** Initial backoff after a failed attempt, in ms (default 20). Doubles with each attempt. */
   readonly retryMinMs: number;
@@ -72,7 +72,9 @@ export interface ClientRequest {
   readonly sequence: number;
   /** Number of times the request has been sent. */
   readonly attempts: number;
-  /** When the next retry is due, in ms. Also set while an attempt is in flight. */
+  /**
+   * When the next retry is due, in ms. While an attempt is in flight, this is when it times out.
+   */
   readonly dueMs: number;
   /** Whether an earlier attempt may have taken effect. */
   readonly isUncertain: boolean;
@@ -130,7 +132,7 @@ export type ClientEffect =
       readonly call: Call;
     }
   | { readonly type: 'settle'; readonly number: number; readonly outcome: CallOutcome }
-  /** Requests a `wake` event no later than `atMs`. */
+  /** Asks the client's host to deliver a `wake` event no later than `atMs`. */
   | { readonly type: 'wakeBy'; readonly atMs: number }
   | { readonly type: 'stopped' };
 

@@ -199,7 +199,10 @@ export function withoutRequests(
   };
 }
 
-/** Removes one in-flight request. A faster `withoutRequests`, since it runs for every response. */
+/**
+ * Removes one in-flight request. It runs for every response, so it is a faster special case of
+ * `withoutRequests`.
+ */
 export function withoutInFlight(client: ClientContext, request: ClientRequest): ClientContext {
   return {
     ...client,

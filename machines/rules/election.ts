@@ -79,8 +79,8 @@ export function startElection(
 }
 
 /**
- * Estimates the round-trip time from the pre-vote's duration, capped so that an outage does not
- * inflate it.
+ * Estimates the round-trip time from how long the pre-vote took. The estimate is capped, so that an
+ * outage does not inflate it.
  */
 function roundTripMs({ askingSinceMs, pace, settings }: ServerContext, nowMs: number): number {
   if (askingSinceMs === undefined) return pace.roundTripMs;
@@ -128,7 +128,10 @@ export function isUpToDate(
   );
 }
 
-/** Whether this term's vote is unused or went to this candidate (Figure 2, RequestVote 2). */
+/**
+ * Whether this server has not yet voted in this term, or has voted for this candidate (Figure 2,
+ * RequestVote 2).
+ */
 export function canVoteFor(context: ServerContext, event: EventOf<'RequestVoteRequest'>): boolean {
   if (event.term !== context.currentTerm) return false;
   return context.votedFor === undefined || context.votedFor === event.from;
@@ -173,7 +176,7 @@ export function refuseVote(
 }
 
 /**
- * Grants a pre-vote, which persists nothing (thesis §9.6). On a slow cluster, it also delays this
+ * Grants a pre-vote. Nothing is persisted (thesis §9.6). On a slow cluster, this also delays the
  * server's own campaign: see `shouldYield`.
  */
 export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequest'>): RuleResult {
@@ -184,9 +187,9 @@ export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequ
 
 /**
  * Whether to delay this server's own campaign in favour of a pre-candidate. If an election takes
- * longer than the random delay that separates candidates, votes would split repeatedly, so a server
- * that is not campaigning waits for the result. It waits only once; otherwise a server that cannot
- * win could block all others.
+ * longer than the random delay between candidates, votes would split repeatedly. A server that is
+ * not campaigning therefore waits for the result. It waits only once; otherwise a server that
+ * cannot win could block all others.
  */
 function shouldYield(context: ServerContext): boolean {
   const { leadership, askingSinceMs, hasYielded, settings } = context;
@@ -215,8 +218,8 @@ export function hearsFromQuorum(context: ServerContext, event: { readonly atMs: 
 }
 
 /**
- * Whether no quorum has responded for the maximum election timeout, so that another leader may
- * exist (thesis §6.2).
+ * Whether this leader has not heard from a quorum for the maximum election timeout. Another leader
+ * may then exist (thesis §6.2).
  */
 export function hasLostQuorum(context: ServerContext, event: { readonly atMs: number }): boolean {
   return !hasQuorumRespondedSince(context, event.atMs - followerTimer(context).maxMs);

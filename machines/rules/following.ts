@@ -21,13 +21,16 @@ export function logOk({ log }: ServerContext, event: Request): boolean {
   );
 }
 
-/** AppendEntries 1: rejects a stale leader's request and reports the current term. */
+/** Rejects a stale leader's request and reports the current term (Figure 2, AppendEntries 1). */
 export function rejectAppend(context: ServerContext, event: Request): RuleResult {
   if (event.term === context.currentTerm) assertOneLeader(context.id, event.from, event.term);
   return { patch: {}, effects: [rejectionResponse(context, event)] };
 }
 
-/** AppendEntries 2: rejects the request, with the conflicting term as a hint (§5.3). */
+/**
+ * Rejects a request that does not match the log, and gives the conflicting term as a hint (Figure
+ * 2, AppendEntries 2; §5.3).
+ */
 export function askForEarlierEntries(context: ServerContext, event: Request): RuleResult {
   return {
     patch: recordLeaderContact(context, event),
@@ -36,9 +39,10 @@ export function askForEarlierEntries(context: ServerContext, event: Request): Ru
 }
 
 /**
- * AppendEntries 3 to 5. Only a real conflict truncates the log; a late duplicate changes nothing.
- * The response waits until the entries are durable. A heartbeat's response acknowledges only what
- * is already durable, so that slow writes do not delay it.
+ * Stores the request's entries and updates the commit index (Figure 2, AppendEntries 3 to 5). Only
+ * a real conflict truncates the log; a late duplicate changes nothing. The response waits until the
+ * entries are durable. A heartbeat's response acknowledges only what is already durable, so that
+ * slow writes do not delay it.
  */
 export function acceptEntries(context: ServerContext, event: Request): RuleResult {
   const matchIndex = event.prevLogIndex + event.entries.length;

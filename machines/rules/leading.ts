@@ -32,8 +32,8 @@ import { deferUnneededFollowers, flushDeferredFollowers, sendUnlessDeferred } fr
 import { sendTimeoutNowIfCaughtUp, timeoutNowEffect } from './transfer.js';
 
 /**
- * Initializes the leader state and appends a no-op, which commits all earlier entries with it
- * (§5.4.2, §8).
+ * Initializes the leader state and appends a no-op entry. Committing the no-op also commits all
+ * earlier entries (§5.4.2, §8).
  */
 export function becomeLeader(context: ServerContext, event: { readonly atMs: number }): RuleResult {
   const { id, log } = context;
@@ -147,9 +147,9 @@ export function backTrack(
 }
 
 /**
- * Records that the leader's own log is durable up to `lastIndex`; only then does it count toward
- * the quorum (raft.tla AdvanceCommitIndex). Also confirms pending reads, because a leader that
- * became the only voter gets no responses to confirm them.
+ * Records that the leader's own log is durable up to `lastIndex`. Only durable entries count toward
+ * the quorum (raft.tla AdvanceCommitIndex). Also confirms pending reads, because a leader that has
+ * become the only voter receives no responses that would confirm them.
  */
 export function recordOwnMatch(context: ServerContext, event: EventOf<'persisted'>): RuleResult {
   const before = context.leadership!;
@@ -208,8 +208,9 @@ export function withoutSendTime({
 }
 
 /**
- * Common handling of a current-term response: updates the follower's progress, sends more entries,
- * confirms reads, continues a leadership transfer and advances the commit index.
+ * Does the work that all responses from the current term share: updates the follower's progress,
+ * sends more entries, confirms reads, continues a leadership transfer and advances the commit
+ * index.
  */
 export function handleResponse(
   context: ServerContext,
@@ -236,8 +237,8 @@ export function handleResponse(
 }
 
 /**
- * Returns the next index to probe (§5.3): just after the leader's last entry of the conflicting
- * term, or the follower's first index of that term if the leader has none.
+ * Returns the next index to probe (§5.3). It is the index after the leader's last entry of the
+ * conflicting term. If the leader has no such entry, it is the follower's first index of that term.
  */
 function nextProbeIndex(log: Log, event: EventOf<'AppendEntriesResponse'>): number {
   if (event.conflictTerm === 0) return event.conflictIndex;
@@ -289,7 +290,7 @@ export function appendAndReplicate(
   const write = persistEntries(context, entries);
   effects.push(write);
   const withProgress = patchLeadership(previous, { progress });
-  // Heartbeats drive a membership change, so do not cancel the early heartbeat during one.
+  // A membership change advances on heartbeats, so keep the early heartbeat during a change.
   const leadership = changesMembers
     ? withProgress
     : cancelCommitNotice(nextContext, withProgress, atMs, effects);

@@ -54,8 +54,9 @@ export function changeMembers(context: ServerContext, event: ChangeMembers): Rul
 }
 
 /**
- * Whether the change can advance. The latest configuration must be committed. Before the joint
- * phase, the learners must also have caught up and a majority of the new voters be reachable.
+ * Whether the membership change can move to its next phase. The latest configuration must be
+ * committed. To enter the joint phase, the learners must also have caught up, and a majority of the
+ * new voters must be reachable.
  */
 export function isChangeDue(context: ServerContext, event: { readonly atMs: number }): boolean {
   const { configuration: config, commitIndex } = context;
@@ -97,7 +98,7 @@ function isCancellation(
   return changeState(config) === 'learning' && config.index <= commitIndex && isCurrentVoters;
 }
 
-/** Whether the committed entries that a learner lacks fit in one message. */
+/** Whether a learner has caught up: the committed entries that it lacks fit in one message. */
 function hasCaughtUp({ log, commitIndex, leadership, settings }: ServerContext, id: ServerId) {
   const { state, matchIndex } = leadership!.progress[id]!;
   if (state !== 'replicating') return false;
@@ -115,8 +116,8 @@ function isMajorityReachable(
 }
 
 /**
- * Whether a server has responded recently. A server without progress yet counts as reachable: the
- * proposer of the change must check it.
+ * Whether a server has responded recently. A server for which the leader has no `Progress` yet
+ * counts as reachable. Whoever proposes the change must check such a server.
  */
 export function hasRecentContact(context: ServerContext, other: ServerId, atMs: number): boolean {
   const { id, leadership, settings } = context;

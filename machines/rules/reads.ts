@@ -1,4 +1,7 @@
-/** Linearizable reads without a log entry: ReadIndex and leader leases (§8, thesis §6.4). */
+/**
+ * Leader rules for linearizable reads that need no log entry. They use ReadIndex or a leader lease
+ * (§8, thesis §6.4).
+ */
 import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
 import { type Leadership, patchLeadership } from '../leadership.js';
@@ -8,8 +11,8 @@ import { heartbeatEffect } from './sending.js';
 import { flushDeferredFollowers } from './thrift.js';
 
 /**
- * Records the read index and starts a heartbeat round to confirm leadership. Until this term's
- * no-op commits, the commit index may be stale, so the read index is at least the no-op's.
+ * Records the read index and starts a heartbeat round to confirm leadership. The commit index may
+ * be stale until this term's no-op commits, so the read index is never below the no-op's index.
  */
 export function startReadRound(context: ServerContext, event: EventOf<'ReadRequest'>): RuleResult {
   const before = context.leadership!;
@@ -21,7 +24,7 @@ export function startReadRound(context: ServerContext, event: EventOf<'ReadReque
   const effects = Object.keys(leadership.progress).map((to) =>
     heartbeatEffect(nextContext, to, event.atMs),
   );
-  // Flush deferred entries: a follower may need them to serve this read.
+  // Send the deferred followers their backlog: one of them may need it to serve this read.
   const flushed = flushDeferredFollowers(nextContext, leadership, effects, event.atMs);
   return { patch: { leadership: confirmPendingReads(context, flushed, effects) }, effects };
 }

@@ -49,7 +49,10 @@ export function maySend(client: ClientContext, event: ClientEventOf<'ask'>): boo
   return isNext && freeWindowSlots(client) > 0;
 }
 
-/** Whether a response is stale. A result is accepted from any attempt of a pending request. */
+/**
+ * Whether a response is stale. A response with a result for a pending request is never stale, even
+ * if it answers an earlier attempt.
+ */
 export function isLate(client: ClientContext, event: ClientEventOf<'answered'>): boolean {
   return !isFinal(client, event) && !isForCurrentAttempt(client, event);
 }

@@ -14,11 +14,14 @@ import { type Leadership, patchLeadership, progressWith } from '../leadership.js
 import type { Progress } from '../progress.js';
 import { sendEntries } from './sending.js';
 
-/** A deferred follower is sent its backlog once it reaches either of these sizes. */
+/** A deferred follower is sent its backlog once the backlog reaches either of these sizes. */
 const batchEntriesMin = 256;
 const batchBytesMin = 32 * 1024;
 
-/** Defers the followers that were not needed to commit `index`. */
+/**
+ * Marks the followers that were not needed to commit `index` as deferred, so that they get entries
+ * in batches.
+ */
 export function deferUnneededFollowers(
   { settings }: ServerContext,
   leadership: Leadership,

@@ -14,7 +14,7 @@ type TimeoutInputs = Pick<ServerContext, 'settings' | 'pace'>;
 /** The maximum factor by which measurements may scale a configured timeout. */
 const slownessMax = 10;
 
-/** Returns the election timer of a follower, which allows for late heartbeats on a busy host. */
+/** Returns a follower's election timer. Its timeout allows for late heartbeats on a busy host. */
 export function followerTimer({ settings, pace }: TimeoutInputs): SetTimer {
   const { pauseMs, crowdMs, silenceMs } = pace;
   const heartbeatMs = settings.heartbeatMs + pauseMs;

@@ -1,4 +1,4 @@
-/** Leadership transfer (thesis §3.10). */
+/** Leader rules for handing leadership over to another server (thesis §3.10). */
 import { serversOf } from '../configuration.js';
 import type { EventOf, RuleResult, ServerContext } from '../context.js';
 import type { Effect } from '../effects.js';
@@ -52,7 +52,10 @@ export function endTransfer({ leadership }: ServerContext): RuleResult {
   return { patch: { leadership: { ...leadership!, transfer: undefined } }, effects: [] };
 }
 
-/** Sends TimeoutNow, once, as soon as the target durably holds the whole log. */
+/**
+ * Sends TimeoutNow to the transfer target as soon as it durably holds the whole log. The message is
+ * sent only once.
+ */
 export function sendTimeoutNowIfCaughtUp(
   context: ServerContext,
   leadership: Leadership,

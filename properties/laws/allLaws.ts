@@ -32,5 +32,5 @@ export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
   ];
 }
 
-/** All invariants for the built-in running sum. */
+/** All invariants, for the simulator's built-in state machine, which keeps a running sum. */
 export const allLaws: readonly Law[] = lawsFor(runningSum);

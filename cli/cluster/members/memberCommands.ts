@@ -9,7 +9,7 @@ type Addresses = Readonly<Record<ServerId, string>>;
 
 const newServerHelp = 'id and address of a server started with "raftchart serve --join"';
 
-/** `addConnectOptions` adds the options for reaching the servers. */
+/** Adds the `member` subcommands. `addConnectOptions` gives each its connection options. */
 export function addMemberCommands(
   raftchart: Command,
   actions: Actions,

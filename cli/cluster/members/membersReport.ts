@@ -3,10 +3,10 @@ import type { ServerId } from '../../../machines/entry.js';
 import { textTable } from '../../terminal/textTable.js';
 import { isSettled, type MembersView } from './membersView.js';
 
-/** A learner that has been silent for longer is reported as not responding. */
+/** A learner that has been silent for longer than this is reported as not responding. */
 const silentMsMax = 2_000;
 
-/** Returns a header and a line per member. Unknown values are dashes. */
+/** Returns a table with a header and one line per member. Unknown values appear as dashes. */
 export function membersTable({ members, leaderId, followers }: MembersView): string[] {
   const rows = members.map(({ id, address, role }) => {
     const { lagEntries, lagMs } = followers[id] ?? {};
@@ -21,7 +21,10 @@ export function membersTable({ members, leaderId, followers }: MembersView): str
   return textTable([...leftColumns, ...rightColumns], rows);
 }
 
-/** Describes what the change in progress waits for. Returns undefined if there is none. */
+/**
+ * Describes what the membership change is waiting for. Returns undefined if no change is in
+ * progress.
+ */
 export function changeProgressText(view: MembersView): string | undefined {
   if (isSettled(view)) return undefined;
   const { members, wanted, followers } = view;

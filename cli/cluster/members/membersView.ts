@@ -1,6 +1,6 @@
 /**
- * Fetches a cluster's membership from its servers. The newest configuration wins, and the leader's
- * view breaks ties.
+ * Fetches a cluster's membership from its servers. If they disagree, the newest configuration is
+ * used. Among equally new ones, the leader's report is preferred.
  */
 import type { MembersReport } from '../../../actors/membersFormat.js';
 import type { FollowerStatus } from '../../../actors/observing/status.js';
@@ -34,7 +34,7 @@ export async function fetchMembersView(options: GroupOptions): Promise<MembersVi
   throw (results.find((result) => result.status === 'rejected') as PromiseRejectedResult).reason;
 }
 
-/** Only a leader reports followers. */
+/** Counts the followers in a view. Only the leader's view has any. */
 const followerCount = ({ followers }: MembersView): number => Object.keys(followers).length;
 
 /**

@@ -1,6 +1,6 @@
 /**
- * `raftchart recover`: makes one server the only member after a majority of its cluster is lost. It
- * first reports what may be lost, and changes nothing without `--accept-loss`.
+ * `raftchart recover`: makes one server the only member after a majority of its cluster is lost.
+ * The command first reports which data may be lost, and changes nothing without `--accept-loss`.
  */
 
 import { readdir, stat } from 'node:fs/promises';
@@ -24,15 +24,15 @@ import { folderContent } from '../bootstrapCluster.js';
 export interface RecoverOptions {
   /** The folder of the surviving server. */
   readonly data: string;
-  /** Without this option, the command is a dry run. */
+  /** Whether the user accepts the possible data loss. If not, the command is a dry run. */
   readonly acceptLoss?: boolean;
   /** Prints one JSON document instead of text. */
   readonly json?: boolean;
 }
 
 /**
- * Prints the folder's state, the possible loss and the action taken, for each group in the folder.
- * Rejects with a {@link CliError}.
+ * For each group in the folder, prints its state, the data that may be lost, and the action taken.
+ * Rejects with a {@link CliError} on failure.
  */
 export async function recover({ data, acceptLoss = false, json }: RecoverOptions): Promise<void> {
   const groups = await promisify(inspectGroups)(data).catch(throwAsCliError);
@@ -78,7 +78,7 @@ async function recoverGroup(
 }
 
 async function surveyRecoverable(folder: string): Promise<FolderSurvey> {
-  // Checked first, because surveying the folder would create it if it were missing.
+  // Check the content first, because inspecting a missing folder would create it.
   const content = await folderContent(folder);
   const survey =
     content.type === 'empty'
@@ -99,7 +99,10 @@ async function lastWrittenMs(folder: string): Promise<number> {
   return maxOf([0, ...(await Promise.all(times))]);
 }
 
-/** A folder, its survey, and its last modification time in ms since the Unix epoch. */
+/**
+ * An inspected data folder: its path, the findings (`survey`), and its last modification time in ms
+ * since the Unix epoch.
+ */
 export interface SurveyedFolder {
   readonly folder: string;
   readonly survey: FolderSurvey;
@@ -160,7 +163,7 @@ function adviceLines({ survey }: SurveyedFolder): string[] {
   ];
 }
 
-/** Lists the steps after the recovery. */
+/** Lists the steps that the user should take after the recovery. */
 function nextStepLines({ survey }: SurveyedFolder): string[] {
   return [
     '',
@@ -175,7 +178,7 @@ function bullet(text: string): string[] {
   return wrapText(`- ${text}`, '  ');
 }
 
-/** Returns the JSON form of the report. `isAlone`: whether the server is now the only member. */
+/** Returns the JSON form of the report. `isAlone` is true if the server is now the only member. */
 function recoveryDocument(surveyed: SurveyedFolder, isAlone: boolean): object {
   const { folder, writtenMs } = surveyed;
   const { identity, currentTerm, last, commitIndex, configuration } = surveyed.survey;

@@ -24,14 +24,15 @@ const pollIntervalMs = 200;
 /** The CLI's exit code for an operation that neither succeeded nor failed. */
 const undecidedExitCode = 3;
 
-/** Prints the groups and the moves in progress. Rejects with a {@link CliError}. */
+/** Prints the groups and the slot moves in progress. Rejects with a {@link CliError} on failure. */
 export async function showShards(options: ShardsOptions): Promise<void> {
   printView(await fetchShardsView(options), options);
 }
 
 /**
- * Changes the plan unless it already reflects `event`, and waits until all slots have moved.
- * Rejects with a {@link CliError} if the change is invalid or a signal interrupts the wait.
+ * Applies `event` to the shard plan, unless the plan already includes it, and waits until all slots
+ * have moved. Rejects with a {@link CliError} if the change is invalid or a signal interrupts the
+ * wait.
  */
 export async function changeShards(event: ShardsEvent, options: ShardsOptions): Promise<void> {
   const stopSignals = new StopSignals();
@@ -145,7 +146,10 @@ async function fetchShardsView({ connect, password }: ServersOptions): Promise<S
   throw firstError;
 }
 
-/** Submits a change, and returns the new plan's number. Rejects with a {@link CliError}. */
+/**
+ * Submits a change to the shard plan, and returns the new plan's number. Rejects with a {@link
+ * CliError} on failure.
+ */
 async function changePlan(
   event: ShardsEvent,
   { from }: ShardsView,

@@ -11,7 +11,7 @@ interface RemoveOptions extends ShardsOptions {
   readonly acceptLoss?: boolean;
 }
 
-/** `addConnectOptions` adds the options for reaching the servers. */
+/** Adds the `shards` subcommands. `addConnectOptions` gives each its connection options. */
 export function addShardsCommands(
   raftchart: Command,
   actions: Actions,

@@ -4,8 +4,8 @@ import { countText } from '../../terminal/countText.js';
 import { textTable } from '../../terminal/textTable.js';
 
 /**
- * Returns a header, a line per group, and a line per unreachable group, move and blocked
- * transaction.
+ * Returns a table with a header and one line per group. Each unreachable group, slot move and
+ * blocked transaction adds a further line.
  */
 export function shardsTable({ groups }: ShardsReport): string[] {
   const rows = groups.map(({ name, leaderId, slots, keys, servers }) => [
@@ -66,7 +66,10 @@ export function slotsToMove({ groups }: ShardsReport): number {
   return groups.flatMap(({ leaving }) => leaving).reduce((sum, { slots }) => sum + slots, 0);
 }
 
-/** Describes what a change waits for. Returns undefined when it is complete. */
+/**
+ * Describes what a change of the shard plan is waiting for. Returns undefined once the change is
+ * complete.
+ */
 export function progressText(report: ShardsReport, totalSlots: number, elapsedMs: number) {
   const unreachable = report.groups.find(({ error }) => error !== null);
   const remainingSlots = slotsToMove(report);
@@ -75,8 +78,8 @@ export function progressText(report: ShardsReport, totalSlots: number, elapsedMs
   const matchesPlan = report.groups.every(({ slots, slotsPlanned }) => slots === slotsPlanned);
   const leavingGroup = report.groups.find(({ isLeaving }) => isLeaving);
   if (remainingSlots === 0 && !matchesPlan) return 'the plan is being sent to the groups';
-  // Wait until the groups confirm that a leaving group is empty. If its servers stopped earlier,
-  // the removal would stall.
+  // Wait until the groups confirm that the group being removed is empty. If its servers were
+  // stopped before that, the removal would stall.
   if (remainingSlots === 0)
     return leavingGroup && `the groups confirm that nothing is left in ${leavingGroup.name}`;
   const moved = Math.max(0, totalSlots - remainingSlots);

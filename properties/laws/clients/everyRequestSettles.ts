@@ -1,6 +1,6 @@
 /**
- * Every request ends as done, not done or unknown once the cluster makes progress. Only a client
- * whose own server is paused may keep waiting.
+ * Checks that every request ends as done, not done or unknown once the cluster makes progress. Only
+ * a client whose own server is paused may keep waiting.
  */
 import type { Law } from '../../../sim/law.js';
 
