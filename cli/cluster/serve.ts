@@ -86,7 +86,7 @@ async function prepareFolder(options: ServeOptions): Promise<readonly string[]> 
   const content = await folderContent(options.data);
   if (content.type === 'empty') return joinInstructions(await prepareJoin(joining), joining);
   await assertBootstrapped(options);
-  // A member restarts without asking the others, which may be down.
+  // A server that is already a member restarts without contacting the others, which may be down.
   const isWaiting = content.membersChanged !== true;
   const info = isWaiting ? await fetchMembership(joining).catch(() => undefined) : undefined;
   return joinInstructions(info?.report, joining);

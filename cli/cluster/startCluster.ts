@@ -95,7 +95,10 @@ export async function startCluster(options: StartOptions): Promise<void> {
   await cluster.ended;
 }
 
-/** New groups need every server to be present, or they would permanently have fewer members. */
+/**
+ * Throws if groups are to be added while a server is absent. The new groups would permanently lack
+ * that member.
+ */
 function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroups: number): void {
   const [absentId] = Object.keys(absent);
   if (newGroups === 0 || absentId === undefined) return;
@@ -108,7 +111,10 @@ function abortBootstrap(): void {
   process.exit(1);
 }
 
-/** Returns commands to try. Servers queue them until there is a leader. */
+/**
+ * Returns example commands for the user to try. They work at once, because servers queue commands
+ * until there is a leader.
+ */
 function gettingStartedLines({ servers, groups = 1 }: ClusterPlan): string[] {
   const firstPort = servers[0]!.redisPort;
   const lastPort = servers.at(-1)!.redisPort;
@@ -197,7 +203,7 @@ class LocalCluster {
   }
 
   #onNotice({ planned: { id } }: ServerProcess, { about, line }: Notice): void {
-    // A notice about the server itself is shown even while it starts.
+    // A server's notice about itself is shown even while that server is starting.
     const subject = this.#servers.find(({ planned }) => planned.id === about && about !== id);
     const isRelevant = (): boolean =>
       this.#stopping === undefined && (subject === undefined || subject.state === 'up');

@@ -128,7 +128,10 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
   return countTable(['FAULT', 'FIRED', 'MATTERED'], rows);
 }
 
-/** Formats the coverage counters, except the missed ones, which are listed separately. */
+/**
+ * Formats a table of how often each tracked situation occurred. Those that the campaign missed are
+ * listed separately.
+ */
 function coverageTable({ sometimes, missed }: Campaign): string[] {
   const seen = Object.entries(sometimes).filter(([name]) => !missed.includes(name));
   const rows = seen.map(([name, count]) => [name, formatNumber(count)]);

@@ -42,7 +42,10 @@ export function scopeOf(options: ScopeOptions, schedule?: Schedule<number>): Cam
   return { runs, shard, schedule: digest.toString() };
 }
 
-/** Returns false, and prints an error, if a large unrestricted campaign lacks coverage. */
+/**
+ * Prints an error and returns false if a large campaign missed required coverage. A campaign that
+ * is restricted to certain cluster sizes, faults or a schedule always passes.
+ */
 export function checkCoverage({ runs, missed }: Campaign, scope: CampaignScope): boolean {
   const { servers, faults, schedule } = scope;
   const isRestricted = [servers, faults, schedule].some((option) => option !== undefined);

@@ -18,7 +18,7 @@ export class Readiness {
     const { role, leaderId, commitIndex, lastApplied } = this.#server.status();
     if (this.#isStopping || role === 'stopped') return 'shutting down';
     if (leaderId === undefined) return 'no leader is known';
-    // The server must catch up only once, because every server lags briefly from time to time.
+    // Catching up once is enough to stay ready, because every server lags briefly now and then.
     this.#hasCaughtUp ||= commitIndex > 0 && lastApplied >= commitIndex;
     return this.#hasCaughtUp
       ? undefined

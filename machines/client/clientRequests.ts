@@ -103,7 +103,8 @@ export function sendWaiting(
     nextSequence: nextSequence + count,
     usedMs: atMs,
   };
-  // Computed before the batch is added, so that no command acknowledges another of its batch.
+  // Compute this before the batch is added. Otherwise a command could acknowledge another command
+  // of the same batch.
   const lowestUnacknowledged = firstUnacknowledged(client);
   const step = sendRequests({ ...client, ...dequeued }, batch, atMs, lowestUnacknowledged);
   return { patch: step.patch, effects: [...effects, ...step.effects] };

@@ -226,8 +226,8 @@ export function hasLostQuorum(context: ServerContext, event: { readonly atMs: nu
 }
 
 /**
- * Assumed worst-case throughput to a follower. A follower with much data in flight gets extra time
- * to respond, and more if the cluster is measured to be slow.
+ * The assumed worst-case throughput to a follower. The quorum check uses it to give a follower with
+ * much data in flight extra time to respond. That time grows if the cluster is measured to be slow.
  */
 const bytesPerMs = 10_000;
 

@@ -22,9 +22,9 @@ export function followerTimer({ settings, pace }: TimeoutInputs): SetTimer {
 }
 
 /**
- * Returns the longest recent gap between messages of the current leader, updated for a message at
- * `nowMs`. The value is capped at the maximum election timeout, since a longer gap may be a
- * partition, and decays by 1 ms for every 8 ms.
+ * Returns the longest recent gap between messages from the current leader, given that one arrives
+ * at `nowMs`. The value is capped at the maximum election timeout, since a longer gap may be a
+ * partition. It shrinks by 1 ms for every 8 ms that pass.
  */
 export function longestSilenceMs(context: ServerContext, nowMs: number): number {
   const { pace, settings, leaderContactMs, leaderContactTerm, currentTerm } = context;
