@@ -31,7 +31,7 @@ export const follower = raft.createStateConfig({
       { guard: 'isStale', actions: 'rejectSnapshot' }, //     (Figure 13, 1)
       { guard: 'isCovered', actions: 'acknowledgeSnapshot' }, // already committed here
       { guard: 'isWantedChunk', actions: 'takeChunk' }, //    (steps 2 to 4; responds once written)
-      { actions: 'askForChunk' }, // not the chunk that is expected
+      { actions: 'askForChunk' }, //                          not the chunk that is expected
     ],
     TimeoutNowRequest: [
       updateTerm,

@@ -48,7 +48,7 @@ export const leader = raft.createStateConfig({
       { actions: 'startReadRound' }, //                       (§8, thesis §6.4)
     ],
     'timer.heartbeat': [checkQuorum, { actions: 'sendHeartbeats' }],
-    heartbeatOverdue: { actions: 'showLife' }, // paused process: skip the quorum check
+    heartbeatOverdue: { actions: 'showLife' }, //             paused process: skip the quorum check
     persisted: { guard: 'isOfThisTerm', actions: 'recordOwnMatch' },
     AppendEntriesResponse: [
       updateTerm,

@@ -201,7 +201,10 @@ function childrenOf(state: ChartState, input: LayoutInput): ElkNode[] {
   return state.initial === undefined ? children : [dot, ...children];
 }
 
-/** Moves the start of an edge from a state to its descendant down to the bottom of the card. */
+/**
+ * For an edge from a state to one of its descendants, moves the start of the route from the top of
+ * the state to the bottom of its card.
+ */
 function belowCard(route: readonly Point[], from: Box, card: Card | undefined): readonly Point[] {
   const [start, next, ...rest] = route;
   const cardBottom = from.y + (card?.height ?? 0);

@@ -88,7 +88,10 @@ function rootBoxOf(chart: Chart, y: number): readonly PlacedState[] {
   return [{ state, kind: 'around', box, card }];
 }
 
-/** Puts each span of the label on its own line, which keeps the states close together. */
+/**
+ * Returns the label of an arrow between neighbouring states. Each span gets its own line, so that
+ * the states can stay close together.
+ */
 function linesOfStep(edge: Edge): readonly TextLine[] {
   const parts = labelOf(edge).flatMap((line) => line.map((span) => [span]));
   return parts.flatMap((part) => wrap(part, stepLengthMax));

@@ -26,7 +26,7 @@ export class Shop {
   /** Each server's store, which survives a restart of the server. */
   #stores = new Map(ids.map((id) => [id, memoryStore(systemClock())]));
   #running = new Map();
-  /** A server can restart only after its previous run has stopped. */
+  /** Resolves when the last stop has finished. A server can restart only after that. */
   #stopping = Promise.resolve();
   #listeners = new Set();
   #view = { servers: ids.map((id) => ({ id, role: 'stopped' })), orders: [], news: [] };

@@ -107,7 +107,7 @@ export type ClientEvent = { readonly atMs: number } & (
       readonly bytes: Uint8Array;
       readonly timeoutMs: number;
     }
-  /** A response. `attempt` identifies the attempt that it belongs to. */
+  /** A response arrived. `attempt` says which attempt of the request it answers. */
   | {
       readonly type: 'answered';
       readonly number: number;
