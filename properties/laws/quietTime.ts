@@ -3,22 +3,22 @@ import type { WalLimits } from '../../actors/store/wal/walLimits.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/** The base period, ten election timeouts, in ms. */
+/** The quiet period before any extension, in ms. It equals ten election timeouts. */
 const quietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
 /**
- * The number of fsyncs for which the quiet period is extended on slow disks. Each attempt at an
- * election and its first commit takes about ten.
+ * On slow disks, the quiet period is extended by the duration of this many fsyncs. An election and
+ * its first commit take about ten fsyncs per attempt.
  */
 const syncsMax = 50;
-/** Duration of a permanent fault, longer than any quiet period, in ms. */
+/** The duration that stands for a permanent fault, in ms. It exceeds any quiet period. */
 export const lastingMs = 40_000;
 
 /** The parts of a schedule that determine the cluster's speed. */
 type SpeedFactors = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimits>;
 
-/** Returns the `quietMs` of a schedule, or 0 if progress cannot be required. */
+/** Returns a schedule's quiet period in ms, or 0 if its disks are too slow to require progress. */
 export function quietMsOf(schedule: SpeedFactors): number {
   const slowestMs = voteSaveMs(schedule);
   const timeoutMs = schedule.settings?.electionTimeoutMinMs ?? 200;

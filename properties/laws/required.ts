@@ -3,7 +3,7 @@
  * which never exercised it proves nothing. The strings are the keys of the invariants' counters.
  */
 
-/** Situations that every campaign of a few hundred runs reaches. */
+/** Situations that must occur in every campaign of a few hundred runs. */
 export const required: readonly string[] = [
   // elections
   'a leader was elected',
@@ -109,7 +109,7 @@ export const requiredOfLongCampaigns: readonly string[] = [
 ];
 export const manyRuns = 3_000;
 
-/** Returns the situations that a campaign of `runs` runs had to reach but did not. */
+/** Returns the required situations that never occurred in a campaign of `runs` runs. */
 export function missedIn(sometimes: Readonly<Record<string, number>>, runs = 0): readonly string[] {
   const situations = runs < manyRuns ? required : [...required, ...requiredOfLongCampaigns];
   return situations.filter((situation) => sometimes[situation] === 0);

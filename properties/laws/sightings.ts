@@ -1,6 +1,7 @@
 /**
  * Observers that count situations in elections, logs, snapshots, reads and leadership transfers.
- * They are never violated. `required.ts` lists the situations that a campaign must reach.
+ * They have the form of invariants, but never report a violation. `required.ts` lists the
+ * situations that a campaign must reach.
  */
 import type { ServerStep } from '../../actors/serverActor.js';
 import type { EventOf, ServerContext } from '../../machines/context.js';
@@ -24,7 +25,7 @@ class LeadershipSightings implements Watch {
     'a transfer was given up': 0,
     'a leader whose disk does not serve handed over': 0,
   };
-  /** The term in which each server campaigns because it received TimeoutNow. */
+  /** For each server, the term of the election that it started because of a TimeoutNow. */
   readonly #transferTerms = new Map<ServerId, number>();
 
   step(server: ServerId, { event, before, after, effects }: ServerStep): undefined {

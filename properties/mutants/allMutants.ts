@@ -25,7 +25,7 @@ import { transactionMutants } from './transactions.js';
 import { transferMutants } from './transfer.js';
 import { voteMutants } from './votes.js';
 
-/** The mutants by topic, in the order of the report. */
+/** The mutants by topic, in the order in which the report lists them. */
 export const mutantTopics: Readonly<Record<string, readonly Mutant[]>> = {
   'Elections and votes': voteMutants,
   'Replication and commitment': replicationMutants,

@@ -12,7 +12,7 @@ export const faultFree: Schedule<number> = {
   deviations: [],
 };
 
-/** One command every `everyMs`, from `startMs` until `endMs`. */
+/** Builds a load of one command every `everyMs`, from `startMs` until `endMs`. */
 export function commandsEvery(startMs: number, endMs: number, everyMs: number): LoadItem<number>[] {
   const count = Math.ceil((endMs - startMs) / everyMs);
   return Array.from({ length: count }, (_, n) => ({
@@ -34,7 +34,10 @@ export function sessionCommands(
   }));
 }
 
-/** One read per ms from five clients without sessions, some of which stay with a deposed leader. */
+/**
+ * Builds a load of one read per ms, from five clients without sessions. Some of the clients keep
+ * sending to a deposed leader.
+ */
 export function readsEveryMs(startMs: number, endMs: number): LoadItem<number>[] {
   const count = endMs - startMs;
   return Array.from({ length: count }, (_, n) => ({ at: startMs + n, client: n % 5 }));

@@ -1,4 +1,7 @@
-/** Mutants of the client guarantees (exactly-once execution, true outcomes) and of the client. */
+/**
+ * Mutants of the client, and of the guarantees that it gets: commands execute exactly once, and
+ * reported outcomes are true.
+ */
 
 import { SessionTable } from '../../actors/applying/sessions.js';
 import { notDone } from '../../actors/outcome.js';

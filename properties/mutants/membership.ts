@@ -44,7 +44,10 @@ const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
       faultAt(1_012, 800, { kind: 'isolate', server: 'leader' }),
     ],
   },
-  /** The leader of two servers removes itself, and is cut off while only it has the last entry. */
+  /**
+   * In a cluster of two, the leader removes itself. It is cut off before the other server has
+   * received the last entry.
+   */
   'members-last-entry': {
     ...withSpareServers,
     servers: 2,

@@ -15,7 +15,7 @@ export interface Mutant {
   readonly bug: string;
   /** The invariants that the bug violates. Empty if no simulated run has exposed the bug. */
   readonly breaks: readonly string[];
-  /** Changes to source text. */
+  /** The search-and-replace edits that inject the bug into the source code. */
   readonly text?: readonly TextChange[];
   readonly machine?: typeof server;
   readonly part?: MethodReplacement;
@@ -29,9 +29,9 @@ export interface Mutant {
 
 type Method = (this: any, ...args: any[]) => unknown;
 
-/** Replaces a method with `wrap(original)`. */
+/** Describes how to inject a bug into a method: the method is replaced with `wrap(original)`. */
 export interface MethodReplacement {
-  /** The prototype of the class. */
+  /** The prototype of the class whose method is replaced. */
   readonly target: object;
   readonly method: string;
   readonly wrap: (original: Method) => Method;

@@ -58,13 +58,16 @@ export const diskSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(1_000, 400, { kind: 'failSync', server: 'leader' })],
     load: commandsEvery(980, 1_010, 0.25),
   },
-  /** Clients with sessions, and a snapshot after every entry. */
+  /** Clients use sessions, and the servers take a snapshot after every entry. */
   B67: {
     ...faultFree,
     settings: { snapshotAfterEntries: 1, trailingEntriesMax: 0 },
     load: sessionCommands(500, 1_500, 7),
   },
-  /** A follower that was cut off gets a snapshot in many chunks, some duplicated and replayed. */
+  /**
+   * A follower that was cut off gets a snapshot in many chunks. Some chunks are duplicated or
+   * replayed.
+   */
   'chunk-order': {
     ...faultFree,
     settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0, chunkBytesMax: 50 },
@@ -157,7 +160,10 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(2_600, 60_000, { kind: 'crash', server: 'leader' })],
     load: commandsEvery(1_000, 2_500, 40),
   },
-  /** Contested elections. Each voter crashes, and may then get a request from another candidate. */
+  /**
+   * Several candidates compete. Each voter crashes, and may then get a vote request from another
+   * candidate.
+   */
   B3: {
     ...faultFree,
     settings: { electionTimeoutMaxMs: 210 },
@@ -195,8 +201,8 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     load: commandsEvery(1_005, 1_150, 2),
   },
   /**
-   * The target of a transfer is cut off as soon as it campaigns. The others continue in the older
-   * term, until their leader crashes.
+   * The target of a leadership transfer is cut off as soon as it campaigns. The other servers
+   * continue in the older term, until their leader crashes.
    */
   B10: {
     ...faultFree,
@@ -230,7 +236,10 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: commandsEvery(1_005, 1_015, 2),
   },
-  /** A leader with a slow disk crashes when it commits. The only durable copy is then cut off. */
+  /**
+   * A leader with a slow disk crashes when it commits an entry. The only server that has the entry
+   * on disk is then cut off.
+   */
   B24: {
     ...faultFree,
     windows: [
@@ -268,19 +277,24 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commandsEvery(1_140, 1_225, 1), ...readsEveryMs(1_140, 1_230)],
   },
-  /** A leader crashes right after acknowledging a write. Its successor gets reads immediately. */
+  /**
+   * A leader crashes right after acknowledging a write. Clients read from its successor at once.
+   */
   B34: {
     ...faultFree,
     windows: [faultAt(1_000.5, 300, { kind: 'crash', server: 'leader' })],
     load: [...commandsEvery(990, 1_000, 1), ...readsEveryMs(1_150, 1_600)],
   },
-  /** An isolated leader gets reads while its successor commits. */
+  /** Clients read from an isolated leader while its successor commits entries. */
   B36: {
     ...faultFree,
     windows: [faultAt(1_000, 1_000, { kind: 'isolate', server: 'leader' })],
     load: [...commandsEvery(1_200, 1_450, 5), ...readsEveryMs(1_200, 1_460)],
   },
-  /** An old leader has uncommitted entries that conflict, and the new one's messages get lost. */
+  /**
+   * An old leader has uncommitted entries that conflict with the new leader's log. Messages are
+   * lost while the new leader repairs that conflict.
+   */
   B28: {
     ...faultFree,
     settings: { entriesPerMessageMax: 1, messagesInFlightMax: 1 },
@@ -313,7 +327,7 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
       ...readsEveryMs(1_701, 1_880),
     ],
   },
-  /** The leader starts a transfer, and then receives nothing. */
+  /** The leader starts a leadership transfer, and then receives no more messages. */
   B40: {
     ...faultFree,
     settings: { leaseReads: true },
@@ -333,7 +347,10 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     windows: [faultAt(1_000, 1, { kind: 'transfer', server: 'leader' })],
     load: commandsEvery(980, 1_010, 1),
   },
-  /** The successor leads, is cut off and steps down. Then its old TimeoutNow is replayed. */
+  /**
+   * The target of a transfer becomes leader, is cut off and steps down. Then it receives the old
+   * TimeoutNow again.
+   */
   B64b: {
     ...faultFree,
     windows: [

@@ -13,7 +13,7 @@ export interface MutantSearchOptions {
   readonly seeds: readonly number[];
   /** Maximum number of runs per seed. */
   readonly runsMax: number;
-  /** Time budget per seed, in ms. No run starts after it. */
+  /** Time budget per seed, in ms. No new run starts once it is used up. */
   readonly msMax: number;
   /** Maximum number of runs for shrinking each violation. */
   readonly shrinkRunsMax: number;
@@ -27,7 +27,7 @@ export interface Detection extends Found {
 }
 
 export interface MutantSearchResult {
-  /** The result for each seed. */
+  /** For each seed, the violation that was found, or undefined if there was none. */
   readonly catches: readonly (Detection | undefined)[];
   /** The result of the pinned schedule, which is played only if no seed found a violation. */
   readonly pinned: Found | undefined;
@@ -88,7 +88,7 @@ function searchWithSeed(
 }
 
 function shrink(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
-  // Do not shrink a run that throws: a smaller one might never terminate.
+  // Do not shrink a case that throws an exception, because a smaller case might never terminate.
   if (shrinkRunsMax === 0 || found.violation.law === exceptionLawName) return found;
   const { schedule, seed } = found.case;
   const findViolation = (candidate: Case['schedule']) =>

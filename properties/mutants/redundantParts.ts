@@ -9,7 +9,10 @@ const ignored = 'an event without a transition is ignored anyway';
 const followerAdoptsTerm =
   'the last transition leads to the follower, which adopts the term when it rereads the event';
 
-/** The redundant parts of each role, and why each is redundant. They are kept for readability. */
+/**
+ * The redundant parts of each role's statechart, each with the reason why it is redundant. The
+ * statecharts keep them for readability.
+ */
 export const redundantParts: Readonly<Record<Role, Readonly<Record<string, string>>>> = {
   follower: {},
   preCandidate: {

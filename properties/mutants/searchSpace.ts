@@ -1,4 +1,7 @@
-/** Search spaces for mutants: a generator of schedules, and a function that plays one case. */
+/**
+ * Defines the search spaces for mutants. Each consists of a generator of schedules and a function
+ * that plays one case.
+ */
 import type { server as serverMachine } from '../../machines/server.js';
 import type { Run } from '../../sim/run.js';
 import type { Case } from '../search/campaign.js';
@@ -11,7 +14,9 @@ import { transactionSchedules } from '../transactions/transactionSchedules.js';
 
 export interface SearchSpace {
   readonly schedules: Schedules;
-  /** Plays one case to its end or its first violation, with `machine` as the servers' machine. */
+  /**
+   * Plays one case to its end or its first violation. `machine` is the statechart that servers run.
+   */
   play(testCase: Case, machine?: typeof serverMachine): Run;
 }
 
@@ -21,14 +26,14 @@ export const singleClusterSpace: SearchSpace = {
   play: (testCase, machine) => play(testCase, { machine }),
 };
 
-/** Several groups with shard moves. */
+/** The search space of several groups that move shards between them. */
 export const shardMoveSpace: SearchSpace = {
   // The cast is safe: playing and shrinking never inspect the commands.
   schedules: shardSchedules() as Schedules<unknown> as Schedules,
   play: (testCase, machine) => playShards(testCase as ShardsCase, { machine }),
 };
 
-/** Several groups with cross-group transactions and shard moves. */
+/** The search space of several groups that run cross-group transactions and move shards. */
 export const transactionSpace: SearchSpace = {
   schedules: transactionSchedules() as Schedules<unknown> as Schedules,
   play: (testCase) => playTransactions(testCase as TransactionsCase),

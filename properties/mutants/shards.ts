@@ -9,7 +9,7 @@ const arrivalsFile = 'services/shards/shardArrivals.ts';
 const moverFile = 'services/shards/shardMover.ts';
 const shardedFile = 'services/shards/sharded.ts';
 
-/** An exhaustive test of all event orders, for bugs that random runs hit too rarely. */
+/** The test file that tries all event orders. It catches bugs that random runs rarely hit. */
 const exhaustiveTest = 'properties/shards/interleavings.all.test.ts';
 
 const oneOwner = 'One Owner';

@@ -13,8 +13,8 @@ const firstStartMs = 800;
 const startTimes = Array.from({ length: 12 }, (_, number) => firstStartMs + 100 * number);
 
 /**
- * Sequential transactions, each with concurrent reads of a key that is still locked in the first
- * participant and a key that the last participant has already changed.
+ * A schedule that runs transactions one after another. During each, clients read two keys: one that
+ * is still locked in the first participant, and one that the last participant has already changed.
  */
 const readsWhileLocked: GroupsSchedule = {
   ...benignGroups(['east', 'north', 'west'], 3, 2_500),
@@ -52,7 +52,7 @@ const participantFile = 'services/transactions/shardTransactions.ts';
 const batchingFile = 'services/transactions/transactionBatcher.ts';
 const shardedFile = 'services/shards/sharded.ts';
 
-/** An exhaustive test of all event orders, for bugs that random search rarely hits. */
+/** The test file that tries all event orders. It catches bugs that random search rarely hits. */
 const unitTest = 'services/transactions/interleavings.test.ts';
 
 function mutant(

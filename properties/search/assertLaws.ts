@@ -69,11 +69,14 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
    */
   readonly reportDirectory?: string;
   /**
-   * Number of alternative continuations to run from each of 60 points of a failing run (default 5).
-   * The report page shows how many of them fail. 0 disables this.
+   * A failing run is continued in alternative ways from 60 points in time. This is the number of
+   * continuations per point (default 5); 0 disables them. The report page shows how many fail.
    */
   readonly reportFutures?: number;
-  /** Whether to measure transition coverage of the statecharts (default false). Costs about 5%. */
+  /**
+   * Whether to measure transition coverage of the statecharts (default false). This slows the
+   * search by about 5%.
+   */
   readonly countsTransitions?: boolean;
 }
 
@@ -200,7 +203,7 @@ function runContinuations<C, R>(
   return [...steps].at(-1);
 }
 
-/** Thrown by {@link assertTried}: required situations never occurred in the search. */
+/** Thrown by {@link assertTried} if some required situations never occurred in the search. */
 export class NotTried extends Error {
   readonly missed: readonly string[];
   constructor(runs: number, missed: readonly string[]) {
@@ -210,7 +213,7 @@ export class NotTried extends Error {
   }
 }
 
-/** Throws {@link NotTried} if a required situation occurred in no run. */
+/** Throws {@link NotTried} if any required situation never occurred during the search. */
 export function assertTried({ runs, missed }: Pick<SearchResult, 'runs' | 'missed'>): void {
   if (missed.length > 0) throw new NotTried(runs, missed);
 }

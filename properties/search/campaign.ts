@@ -22,7 +22,10 @@ export interface CampaignOptions<C> {
   readonly runs?: number;
   /** The campaign's seed (default 1). */
   readonly seed?: number;
-  /** Plays only the runs whose number is `index` modulo `of`. Run numbers start at 0. */
+  /**
+   * Selects a share of the campaign: only runs whose number modulo `of` equals `index` are played.
+   * Run numbers start at 0.
+   */
   readonly shard?: { readonly index: number; readonly of: number };
   /** Maximum number of failures to shrink and keep (default 3). The earliest are kept. */
   readonly failuresMax?: number;
@@ -90,7 +93,7 @@ export function* campaign<C>(
   return cumulative;
 }
 
-/** Merges the results of the shards of one campaign. */
+/** Merges the results of a campaign that was split into parts with the `shard` option. */
 export function merged<C>(
   parts: readonly Campaign<C>[],
   failuresMax = failuresMaxDefault,

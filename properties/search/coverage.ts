@@ -10,8 +10,8 @@ import { TransitionCounter, type Transitions } from './transitionCounter.js';
 import { assertCovered, unreachableLines } from './unreachable.js';
 
 /**
- * Transitions that a random campaign need not take, because at most one run in 200 does. Each has a
- * targeted schedule.
+ * Transitions that occur in at most one run in 200, so that a random campaign may miss them. Each
+ * has a targeted schedule that reaches it.
  */
 export const rareTransitions: readonly string[] = [
   'follower: AppendEntriesRequest line 3',
@@ -33,7 +33,9 @@ export const rareTransitions: readonly string[] = [
   'completing: snapshotFailed line 1',
 ];
 
-/** Number of random runs that must cover all transitions except the rare and unreachable ones. */
+/**
+ * A campaign of this many random runs must take every transition that is not rare or unreachable.
+ */
 export const runsToCover = 3_000;
 
 /**
@@ -52,7 +54,7 @@ export function assertCampaignCovered(campaign: {
 export interface TargetedResult {
   /** The first seed with which the transition is taken, or undefined if there is none. */
   readonly seed: number | undefined;
-  /** The coverage of all runs up to that seed. */
+  /** The transition coverage of all runs, up to and including the one with `seed`. */
   readonly transitions: Transitions;
 }
 

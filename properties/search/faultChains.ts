@@ -20,7 +20,7 @@ interface ChainLink<C> {
   readonly dur: number;
   /** Whether `gapMs` counts from the beginning or the end of the previous link. */
   readonly follows: 'beginning' | 'end';
-  /** Offset from that point, in ms. May be negative. */
+  /** Offset of this link's start from the point that `follows` selects, in ms. May be negative. */
   readonly gapMs: number;
   readonly commands: readonly C[];
   /** The one client that sends all commands, so that they keep going to the same leader. */

@@ -9,17 +9,20 @@ import type { LoadItem, Schedule } from '../../sim/schedule.js';
 import { quietMsOf } from '../laws/quietTime.js';
 import { targetedSchedules } from './targetedSchedules.js';
 
-/** Leases that expire before the next heartbeat. */
+/** Settings with which a leader's lease expires before its next heartbeat. */
 const shortLeases = { leaseReads: true, clockDriftPercentMax: 85 };
 
-/** Faults for a leader that serves reads. Pauses are drawn most often, as they leave it stale. */
+/**
+ * Faults to inject into a leader that serves reads. Pauses are drawn most often, because a paused
+ * leader resumes with stale state.
+ */
 const leaderFaultKinds = [
   ...(['pause', 'pause', 'stall', 'isolate', 'mute', 'deafen', 'transfer'] as const),
 ];
 
 /**
- * A returning follower receives a snapshot in chunks while clients read. Meanwhile the leader is
- * paused or cut off, or transfers leadership.
+ * A follower rejoins the cluster and receives a snapshot in chunks while clients read. Meanwhile
+ * the leader is paused or cut off, or transfers leadership.
  */
 function snapshotWithReads<C>(at: fc.Arbitrary<number>, { command, query }: RequestGenerators<C>) {
   return fc
@@ -96,7 +99,7 @@ function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Reques
             during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
           ],
           load: [
-            // These commands make the successor's log lag at the moment when it is chosen.
+            // These commands make the successor's log lag just when the leader chooses it.
             ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
             ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
             ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),
@@ -173,7 +176,7 @@ export function arbitraryTemplate<C>(options: TemplateOptions<C>): fc.Arbitrary<
     { arbitrary: abortedTransfer(at, generators), weight: 3 },
     { arbitrary: crashesAtRotation(at, generators), weight: 3 },
     { arbitrary: longBacklog(at, generators), weight: 3 },
-    // A higher weight, because there are many targeted schedules.
+    // This alternative is drawn more often, because it stands for many targeted schedules.
     { arbitrary: targetedTemplate(command), weight: 4 },
   );
 }
@@ -215,7 +218,7 @@ export function during(at: number, dur: number, fault: Fault): FaultWindow {
   return { at, dur, fault };
 }
 
-/** Two clients take turns sending these commands. */
+/** Builds a load in which two clients take turns sending the given commands. */
 export function commandsOf<C>(
   startMs: number,
   everyMs: number,
@@ -224,7 +227,10 @@ export function commandsOf<C>(
   return commands.map((command, n) => ({ at: startMs + n * everyMs, client: n % 2, command }));
 }
 
-/** Five clients take turns sending these queries, so that some still use a deposed leader. */
+/**
+ * Builds a load in which five clients take turns sending the given queries. With that many clients,
+ * some still use a deposed leader.
+ */
 export function readsOf<C>(
   startMs: number,
   everyMs: number,

@@ -1,4 +1,7 @@
-/** Records a case of the built-in running sum for the run page, with all invariants checked. */
+/**
+ * Plays a case on the built-in running sum with all invariants checked, and records it for the HTML
+ * page that shows a run.
+ */
 import { runningSum as runningSumModel } from '../../sim/linearizability/runningSum.js';
 import { type Film, film } from '../../sim/page/film.js';
 import { allLaws } from '../laws/allLaws.js';

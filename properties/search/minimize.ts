@@ -55,7 +55,7 @@ export function minimize<C>(
   return best;
 }
 
-/** The partitions between groups, in a multi-group schedule. */
+/** Returns the network partitions between groups, if the schedule has several groups. */
 function cutOffsOf(schedule: Schedule<any> & Pick<Partial<GroupsSchedule>, 'cutOffs'>) {
   return schedule.cutOffs ?? [];
 }
@@ -88,7 +88,10 @@ function removeElements<T>(
   }
 }
 
-/** Returns simplifications, each of which resets one option, or all settings, to the default. */
+/**
+ * Returns possible simplifications of a schedule. Each resets one option, or all settings, to the
+ * default.
+ */
 function simplifications<C>({
   slowDisksMs,
   settings = {},

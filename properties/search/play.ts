@@ -23,7 +23,7 @@ export interface PlayOptions {
   readonly laws?: readonly Law[] | undefined;
   /** Replaces the server's machine, for mutation testing. */
   readonly machine?: typeof server | undefined;
-  /** Replaces the client's machine. */
+  /** Replaces the client's statechart. */
   readonly clientMachine?: typeof clientMachine | undefined;
   /** Receives every trace event. */
   readonly onEvent?: ((event: TraceEvent) => void) | undefined;

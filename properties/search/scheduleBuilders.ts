@@ -15,7 +15,7 @@ export const fastTimeouts: Partial<Settings> = {
   retryMaxMs: 30,
 };
 
-/** Settings with which any follower that lags at all gets a snapshot. */
+/** Settings with which a follower that lags even slightly must catch up from a snapshot. */
 export const snapshotsOnly: Partial<Settings> = { snapshotAfterEntries: 1, trailingEntriesMax: 0 };
 
 /** A duration that outlasts every targeted schedule, in ms. */
@@ -67,8 +67,9 @@ export function isolated(
 }
 
 /**
- * Crashes a server. Isolating it instead would have a side effect: it would expect its leader to be
- * silent for that long again, and would reject pre-votes in the meantime.
+ * Crashes a server. Use this where isolation would have an unwanted side effect: after being
+ * isolated, a server expects equally long silences from its leader, and rejects pre-votes during
+ * them.
  */
 export function crashed(at: number, server: number, dur: number): FaultWindow {
   return faultFrom(at, { kind: 'crash', server }, dur);
@@ -80,7 +81,7 @@ export function repeatedTransfers(at: number, times: number, everyMs: number): F
   return Array.from({ length: times }, (_, n) => faultFrom(at + n * everyMs, transfer, 1));
 }
 
-/** A command that adds 1 at each of these times. */
+/** Builds a load with one command, which adds 1 to the sum, at each of the given times. */
 export function commandsAt(...times: readonly number[]): LoadItem<number>[] {
   return times.map((at) => ({ at, client: 0, command: 1 }));
 }

@@ -12,7 +12,7 @@ import { type Progress, progressMachine } from '../../machines/progress.js';
 import type { Law } from '../../sim/law.js';
 import type { TransitionCounter } from './transitionCounter.js';
 
-/** Returns an observer that counts the subcharts' transitions. It is never violated. */
+/** Returns an observer that counts the subcharts' transitions. It never reports a violation. */
 export function subchartCoverage(counter: TransitionCounter): Law {
   counter.expect(changeMachine);
   counter.expect(progressMachine);
@@ -42,7 +42,9 @@ export function subchartCoverage(counter: TransitionCounter): Law {
   };
 }
 
-/** Returns the transition that leads from one configuration of a leader to the next. */
+/**
+ * Returns the membership-change transition that took a leader from one configuration to the next.
+ */
 function changeTransition(
   event: string | undefined,
   previous: Configuration,
@@ -63,7 +65,10 @@ function installationTransition(
   return installation?.state === 'completing' ? 'chunk line 1' : 'chunk line 2';
 }
 
-/** Returns the transitions between two states. One step can take several: receive, then send. */
+/**
+ * Returns the transitions between two states of a follower's progress. One step can take several,
+ * for example when the leader receives a response and then sends.
+ */
 function progressTransitions(previous: Progress, current: Progress): string[] {
   const transitions: string[] = [];
   const { installing } = current;

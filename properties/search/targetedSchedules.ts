@@ -25,8 +25,8 @@ import {
 export const targetedSeedCount = 60;
 
 /**
- * Repeated leadership transfers while every message is replayed up to 600 ms later. TimeoutNow then
- * reaches candidates, leaders and followers in other terms.
+ * Leadership is transferred repeatedly, and every message is replayed up to 600 ms later.
+ * TimeoutNow thus reaches candidates, leaders and followers in other terms.
  */
 const replayedTransfers = threeServerSchedule(
   1_500,
@@ -54,8 +54,9 @@ const snapshotStorm = threeServerSchedule(
 );
 
 /**
- * Delays the first leader's messages to the third server until that server has seen the second
- * server's newer term. The first leader, cut off from the second, learns the term from the reply.
+ * Delays the first server's requests to the third until the third has seen the second server's
+ * newer term. The first server leads and is cut off from the second, so it learns the newer term
+ * from the third's response.
  */
 function lateRequest(lateMs: number, ...extraWindows: readonly FaultWindow[]): Schedule<number> {
   const fromFirst = slowLink(0, 0, 2, lateMs);
@@ -155,7 +156,7 @@ function slowSnapshotCommit(chunkBytesMax: number): Schedule<number> {
   });
 }
 
-/** A follower's disk is full when it receives a snapshot. */
+/** A follower's disk is full when the follower receives a snapshot. */
 function diskFullDuringSnapshot(chunkBytesMax: number): Schedule<number> {
   const settings = { ...snapshotsOnly, chunkBytesMax };
   const full: FaultWindow = faultFrom(495, { kind: 'fullDisk', server: 2 }, 300);
@@ -199,7 +200,8 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
     dropMessages(300, 'RequestVoteResponse', 300),
     dropMessages(530, 'PreVoteResponse'),
   ),
-  // The same, but the leader has lost its quorum and stepped down before the response arrives.
+  // Like the previous schedule, but the leader has lost its quorum and stepped down before the
+  // response arrives.
   'follower: RequestVoteResponse line 1': lateRequest(
     600,
     dropMessages(300, 'RequestVoteResponse', 500),
@@ -253,13 +255,13 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   // The first server's votes are lost. The second is elected in the next term, and its first
   // message to reach the first server is an AppendEntries.
   'candidate: AppendEntriesRequest line 1': threeServerSchedule(700, secondIsElected(23)),
-  // The same, but the new leader has already compacted its log and must send a snapshot.
+  // Like the previous schedule, but the new leader has compacted its log and must send a snapshot.
   'candidate: InstallSnapshotRequest line 1': threeServerSchedule(
     700,
     [...secondIsElected(32), faultFrom(424, { kind: 'slowDisk', server: 1, extraMs: 15 })],
     { settings: { ...snapshotsOnly, commitNoticeMs: 50 } },
   ),
-  // Two candidates in one term. The loser receives nothing from the winner for a while.
+  // Two servers campaign in one term. The loser receives nothing from the winner for a while.
   'candidate: InstallSnapshotRequest line 3': threeServerSchedule(
     700,
     [0, 1].flatMap((server) => [
@@ -308,7 +310,7 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
       load: commandsAt(...Array.from({ length: 60 }, (_, n) => 400 + 10 * n)),
     },
   ),
-  // The disk has space for only the first chunk, or for none.
+  // The disk has space for only the first chunk of a snapshot, or for no chunk at all.
   'raft: snapshotFailed line 1': diskFullDuringSnapshot(50),
   'storing: snapshotFailed line 1': diskFullDuringSnapshot(50),
   'completing: snapshotFailed line 1': diskFullDuringSnapshot(128 * 1_024),

@@ -10,7 +10,7 @@ import { onTransitionsTaken } from '../../machines/xstateInternals.js';
 type StateNode = AnyStateMachine['root'];
 type TransitionNames = ReadonlyMap<AnyTransitionDefinition, string>;
 
-/** Transition coverage. */
+/** Transition coverage: how much of the statecharts the runs have exercised. */
 export interface Transitions {
   readonly taken: number;
   readonly total: number;
@@ -53,7 +53,10 @@ export class TransitionCounter {
     return Object.assign(Object.create(machine), overrides);
   }
 
-  /** Adds the transitions of `machine` to the total. The caller reports them with `take`. */
+  /**
+   * Registers the transitions of `machine` without instrumenting it. The caller must call `take`
+   * whenever one of them is taken.
+   */
   expect(machine: AnyStateMachine): void {
     for (const name of transitionNames(machine.root).values()) {
       if (!this.#isTakenByName.has(name)) this.#isTakenByName.set(name, false);

@@ -30,7 +30,7 @@ export const unreachable: Readonly<Record<string, string>> = {
     'Only TCP has connections; the simulated network delivers each message separately.',
 };
 
-/** No server takes a transition that is listed as {@link unreachable}. */
+/** The invariant that no server takes a transition that is listed as {@link unreachable}. */
 export const unreachableLines: Law = {
   name: 'Unreachable Lines',
   sentence: 'No server takes a transition that its environment rules out.',

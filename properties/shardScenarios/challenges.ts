@@ -73,7 +73,7 @@ export const unaffectedChallenge: ShardScenario = {
   },
 };
 
-/** Shards from a live group are served without waiting for those from a failed one. */
+/** Shards that move from a live group are served without waiting for shards from a failed group. */
 export const partialChallenge: ShardScenario = {
   row: 'S14',
   name: 'Partial',

@@ -48,7 +48,9 @@ export const rejection: ShardScenario = {
 /** The largest allowed log size: eight times the size at which the labs take a snapshot. */
 const raftStateBytesMax = 8_000;
 
-/** After a group has left, another serves its data, and it can be shut down. */
+/**
+ * After a group has left, another group serves its data, so the group that left can be shut down.
+ */
 export const joinLeave: ShardScenario = {
   row: 'S3',
   name: 'JoinLeave',
@@ -169,12 +171,12 @@ interface AppendScenarioOptions {
   readonly joined: readonly number[];
   /** The number of characters per append. */
   readonly length: number;
-  /** The pause between appends, in ms. Where the labs have none, a short one is used. */
+  /** The pause between appends, in ms. Where the MIT labs do not pause, a short pause is used. */
   readonly everyMs: number;
   readonly change: (lab: ShardLab) => void;
 }
 
-/** Groups join and leave, and all are down for a while. */
+/** Groups join and leave while clients append, and all groups are down for a while. */
 export const concurrentChanges1 = appendScenario(
   { row: 'S6', name: 'Concurrent1', limit: 100 },
   {
@@ -234,8 +236,9 @@ export const concurrentChanges2 = appendScenario(
 );
 
 /**
- * All groups crash repeatedly during plan changes, for twelve seconds. Half of the pauses are short
- * enough for a crash to hit shards in transit, because shards move faster here than in the labs.
+ * For twelve seconds, all groups crash repeatedly during plan changes. Shards move faster here than
+ * in the MIT labs, so half of the pauses are kept short enough for a crash to hit shards in
+ * transit.
  */
 export const concurrentChanges3 = appendScenario(
   { row: 'S8', name: 'Concurrent3', limit: 300 },
@@ -262,13 +265,16 @@ export const concurrentChanges3 = appendScenario(
   },
 );
 
-/** Plan changes over an unreliable network. */
+/** The plan changes while clients append over an unreliable network. */
 export const unreliableChanges2 = appendScenario(
   { row: 'S10', name: 'Unreliable2', limit: 100, unreliable: true },
   { joined: [0], length: 5, everyMs: 40, change: changeOften },
 );
 
-/** Plan changes over an unreliable network, with shared keys. The history must be linearizable. */
+/**
+ * The plan changes while clients access shared keys over an unreliable network. The history must be
+ * linearizable.
+ */
 export const unreliableChanges3: ShardScenario = {
   row: 'S11',
   name: 'Unreliable3',

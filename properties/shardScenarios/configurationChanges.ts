@@ -33,7 +33,7 @@ export const joinAndLeave: ShardScenario = {
   },
 };
 
-/** Past configurations stay the same, whichever server is down. */
+/** Queries for past configurations return the same result, whichever server is down. */
 export const historicalQueries: ShardScenario = {
   ...common,
   row: 'C2',
@@ -108,7 +108,7 @@ export const minimalTransfer: ShardScenario = {
   },
 };
 
-/** With ten shards, a join or leave moves at most four. */
+/** With ten shards, a join or a leave moves at most four of them. */
 export const minimalAgain: ShardScenario = {
   ...common,
   row: 'C6',
@@ -150,7 +150,7 @@ export const multiConcurrentChanges: ShardScenario = {
   },
 };
 
-/** Transfers are also minimal when several groups join or leave in one change. */
+/** The number of moved shards is also minimal when several groups join or leave in one change. */
 export const multiMinimalTransfer: ShardScenario = {
   row: 'C9',
   name: 'Minimal transfer after multi joins and leaves',
@@ -242,7 +242,7 @@ function checkEven({ groups, ranges }: ShardConfiguration): void {
   assertThat(isContiguous, 'a shard has no owner, or two');
 }
 
-/** Asserts that shards move only to joining groups or from leaving ones. Returns how many do. */
+/** Asserts that shards move only to joining groups or from leaving ones. Returns how many moved. */
 function checkMinimalTransfer(
   lab: ShardLab,
   controller: LabController,

@@ -52,7 +52,10 @@ export const concurrentControllers = [
   concurrentScenario('5C2', 'ConcurrentUnreliable', true),
 ];
 
-/** A deposed controller's uncommitted change has no effect when it returns. */
+/**
+ * A deposed controller leader holds an uncommitted change. The change has no effect when that
+ * server is reconnected.
+ */
 export const partitionControllerJoin: ShardScenario = {
   row: '5C3',
   name: 'PartitionControllerJoin',

@@ -1,10 +1,13 @@
-/** A sharding scenario: one test of the MIT labs, as a function of the test harness. */
+/**
+ * The type of a sharding scenario, and the function that plays one. A scenario is one test of the
+ * MIT labs, written as a function that receives the test harness.
+ */
 import type { Law } from '../../sim/law.js';
 import { failureOf } from '../../sim/scenarios/lab/playScenario.js';
 import { ShardLab, type ShardLabSettings } from './lab/shardLab.js';
 
 export interface ShardScenario extends ShardLabSettings {
-  /** Throws `ScenarioFailed` if one of the scenario's assertions fails. */
+  /** Runs the scenario. Throws `ScenarioFailed` if one of its assertions fails. */
   run(lab: ShardLab): void;
 }
 

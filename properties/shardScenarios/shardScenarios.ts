@@ -1,4 +1,7 @@
-/** All sharding scenarios, after the MIT labs' tests of a shard controller and a sharded store. */
+/**
+ * Lists all sharding scenarios. They are modelled on the MIT labs' tests of a shard controller and
+ * a sharded store.
+ */
 import * as challenges from './challenges.js';
 import * as changing from './changingGroups.js';
 import * as controller from './configurationChanges.js';
@@ -6,7 +9,7 @@ import * as failures from './controllerFailures.js';
 import * as many from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** In the order of the table: C1 to C10, S1 to S14, then 5A to 5C. */
+/** The scenarios, ordered by row id: C1 to C10, S1 to S14, then 5A to 5C. */
 export const shardScenarios: readonly ShardScenario[] = [
   controller.joinAndLeave,
   controller.historicalQueries,

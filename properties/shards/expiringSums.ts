@@ -5,7 +5,10 @@
  */
 import type { Shardable, ShardPiece } from '../../services/shardable/shardable.js';
 
-/** Adds to a shard or, without `by`, queries it. Both return the sum. */
+/**
+ * A request that adds `by` to a shard's sum, or only reads the sum if `by` is absent. Either way,
+ * the result is the sum.
+ */
 export interface Add {
   readonly shard: number;
   readonly by?: number;
@@ -13,11 +16,13 @@ export interface Add {
 
 export const sumShardCount = 8;
 
-/** Blanks expire whenever log time passes a multiple of this, in ms. */
+/** Blanks (filler items) expire whenever log time passes a multiple of this many ms. */
 const blankLifetimeMs = 128;
 const itemsPerChunk = 2;
 
-/** An addend or a blank, numbered within its shard. */
+/**
+ * A stored item, numbered within its shard. It is an addend, or a blank (filler) if that is null.
+ */
 type Item = readonly [shard: number, number: number, addend: number | null];
 
 type Cursor = readonly [shard: number, number: number];

@@ -57,7 +57,7 @@ export const shardView: ShardView = {
   },
 };
 
-/** The command that starts a move in the group that receives it. */
+/** Returns the command that makes a group start moving shards to the group `to`. */
 export function moveCommand(move: Shards & { readonly to: string }): unknown {
   return jsonShardCodec.order({ order: 'begin', ...move });
 }
@@ -80,8 +80,8 @@ const sumsModel: Model<number, Add | undefined, number> = {
 };
 
 /**
- * Within a group, only the agreement of replicas is checked. The single-cluster search checks the
- * other invariants.
+ * The invariants checked within each group. They only check that replicas agree, since the
+ * single-cluster search covers the others.
  */
 export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 

@@ -28,7 +28,7 @@ const names = ['west', 'east', 'north'] as const;
 const leaderFaultKinds = [
   ...(['crash', 'kill', 'crashAll', 'pause', 'isolate', 'transfer'] as const),
 ] satisfies readonly FaultKind[];
-/** The other faults. None of them requires an operator to repair a server. */
+/** The remaining fault kinds. None of them requires an operator to repair a server. */
 const otherFaultKinds = [
   ...(['crashLoop', 'stall', 'outOfMemory'] as const),
   ...(['partition', 'deafen', 'mute', 'clog', 'flap'] as const),
@@ -41,7 +41,7 @@ export function shardSchedules(): fc.Arbitrary<GroupsSchedule> {
     .map(({ groups: count, isPlanned, servers, wishes, ...rest }) => {
       const { adds, kinds, windows, cutOffs, ...settings } = rest;
       const groups = names.slice(0, count);
-      /** Half of the faults start during a move. */
+      /** Returns a fault's start time. Half of the faults start during a shard move. */
       const startTime = (at: number, midst: MidMoveTime | null) =>
         midst === null ? at : resolveMidMoveTime(midst, wishes, isPlanned);
       const moves = isPlanned ? planEvents(wishes, groups) : directMoves(wishes, groups);
@@ -94,7 +94,7 @@ function faultSubset(kinds: readonly SketchedKind[], minLength: number, maxLengt
   return fc.subarray([...kinds], { minLength, maxLength });
 }
 
-/** Half of the times fall into short bursts, so that moves overlap. */
+/** Generates a time. Half of the times fall into short bursts, so that shard moves overlap. */
 function randomTime(): fc.Arbitrary<number> {
   const inBurst = fc.tuple(fc.nat(7), fc.nat(20)).map(([k, ms]) => readyMs + 250 * k + ms);
   return fc.oneof(fc.integer({ min: readyMs, max: forMs }), inBurst);
@@ -122,7 +122,10 @@ function cutOff() {
   return fc.record({ at: randomTime(), dur, group: fc.nat(2), midst: midMoveTime() });
 }
 
-/** Half of the faults hit the leader, which runs moves and recovers transactions. */
+/**
+ * Builds a fault window in `group`. Half of the faults hit the leader, because it is the server
+ * that runs moves and recovers transactions.
+ */
 export function windowOf(drawn: FaultSketch, group: string, kinds: readonly SketchedKind[]) {
   const server = drawn.ms % 2 === 0 ? 'leader' : drawn.server;
   return { ...faultWindow({ ...drawn, server }, kinds), group };
@@ -143,7 +146,9 @@ export interface MoveRequest {
   readonly first: number;
   readonly count: number;
   readonly to: number;
-  /** The group to send the request to, which may reject it. Null means the shards' owner. */
+  /**
+   * The group that receives the request, and may reject it. If null, the shards' owner receives it.
+   */
   readonly from: number | null;
   /** The delay until a competing move of the same shards to another group, in ms. */
   readonly rivalMs: number | null;
@@ -189,7 +194,10 @@ export function pickGroup(groups: readonly string[], index: number): string {
   return groups[index % groups.length]!;
 }
 
-/** Turns requests into direct moves, assuming for each that all earlier ones have succeeded. */
+/**
+ * Turns requests into move commands that bypass the plan. Each assumes that all earlier moves have
+ * succeeded.
+ */
 function directMoves(requests: readonly MoveRequest[], groups: readonly string[]): GroupLoadItem[] {
   const owners = Array.from({ length: sumShardCount }, () => groups[0]!);
   return requests
@@ -215,8 +223,8 @@ function directMoves(requests: readonly MoveRequest[], groups: readonly string[]
 }
 
 /**
- * Turns requests into plan events. After all groups have joined, `from` selects a join, a leave or
- * a reassignment. The groups then move the shards themselves.
+ * Turns requests into plan events. First all groups join. Then each request becomes a join, a leave
+ * or a reassignment, depending on its `from`. The groups move the shards themselves.
  */
 function planEvents(requests: readonly MoveRequest[], groups: readonly string[]): GroupLoadItem[] {
   const others = groups.slice(1);

@@ -73,7 +73,10 @@ export function transactionsRun(
   return { groups, askers: clients, isHeld };
 }
 
-/** A pseudo-invariant that only reports applied entries and contributes coverage counters. */
+/**
+ * Returns an observer in the form of an invariant. It checks nothing: it only reports applied
+ * entries and contributes coverage counters.
+ */
 function observerLaw(
   onApplied: (applied: AppliedInGroup) => void,
   sometimes: () => GroupsWatch['sometimes'],
@@ -129,7 +132,7 @@ function statusOf(machine: Machine) {
   return status as Extract<typeof status, { readonly owned: unknown }>;
 }
 
-/** A shard's list, or an empty one while the shard is not served. */
+/** Returns a shard's list, or an empty list while `machine` does not serve the shard. */
 function listOf(machine: Machine, shard: number): readonly ListValue[] {
   try {
     return machine.query!({ key: String(shard) }) as readonly ListValue[];

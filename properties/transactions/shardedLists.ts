@@ -7,10 +7,12 @@ import type { ListStep, ListValue } from '../../sim/transactions/transaction.js'
 
 export const listShardCount = 8;
 
-/** The shard of a step, whose key is the shard number. */
+/** Returns the shard that a step accesses. A step's key is the shard number. */
 export const listShardOf = ({ key }: Pick<ListStep, 'key'>): number => Number(key);
 
-/** The transaction that appended a value: `7.2` is step 2 of transaction 7. */
+/**
+ * Returns the transaction that appended a value. The value `7.2` is from step 2 of transaction 7.
+ */
 export const transactionOf = (value: ListValue) => String(value).split('.')[0]!;
 
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
@@ -19,7 +21,7 @@ const decode = (bytes: Uint8Array) =>
 
 type List = readonly ListValue[];
 
-/** A read returns the list, and an append returns null. */
+/** Creates the state machine. A read returns the shard's list, and an append returns null. */
 export function shardedLists(): Shardable<ListStep, List | null, { readonly key: string }, List> {
   let lists = new Map<number, List>();
   const listOf = (step: { readonly key: string }) => lists.get(listShardOf(step)) ?? [];

@@ -40,17 +40,20 @@ const { transactions: codec } = jsonShardCodec;
 
 export class TransactionClients {
   readonly history: Transaction[] = [];
-  /** The number of pending requests of clients that do not crash. */
+  /** The number of pending requests, not counting those of clients that are set to crash. */
   waiting = 0;
-  /** The number of protocol commands sent so far. */
+  /** The number of transaction protocol commands sent so far. */
   orders = 0;
-  /** Coverage counters. */
+  /** How often each situation of interest has occurred. */
   readonly sometimes = {
     'several transactions were carried out as one': 0,
     'several groups were read without their logs': 0,
     'and that took more than one attempt': 0,
   };
-  /** Batches the transactions of clients that do not crash, whenever one is already in flight. */
+  /**
+   * Batches transactions that arrive while another is in flight. Clients that are set to crash
+   * bypass it.
+   */
   readonly #batcher = new TransactionBatcher<ListStep, unknown>(1);
   readonly #groups: SimulatedGroups;
   readonly #names: readonly string[];
@@ -140,7 +143,7 @@ export class TransactionClients {
     this.#batcher.transact({ ...options, groups, size: steps.length }, done);
   }
 
-  /** Returns a client's liveness probe. Clients that do not crash reuse theirs. */
+  /** Returns a client's liveness probe. It is reused unless the client is set to crash. */
   #probeFor(client: number, diesAfter: number | undefined): LivenessProbe<ListStep, unknown> {
     const clock = exactClock(this.#groups.clock);
     const existing = diesAfter === undefined ? this.#probes.get(client) : undefined;
@@ -167,7 +170,10 @@ export class TransactionClients {
     return indexesByGroup;
   }
 
-  /** A sender that crashes after `commandsMax` commands. The last one is still delivered. */
+  /**
+   * Returns a send function that simulates a client crash after `commandsMax` commands. The last of
+   * those commands is still delivered.
+   */
   #crashingSender(client: number, commandsMax = Infinity): SendCommand<ListStep, unknown> {
     let sentCount = 0;
     return (group, protocolCommand, onResponse) => {
@@ -184,7 +190,7 @@ export class TransactionClients {
   }
 }
 
-/** The ids of the transactions that append in these parts. */
+/** Returns the ids of the transactions that have an append step in `parts`. */
 function transactionIdsIn(parts: readonly TransactionPart<ListStep>[]): ReadonlySet<string> {
   const steps = parts.flatMap(({ commands }) => commands);
   return new Set(

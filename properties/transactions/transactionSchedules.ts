@@ -17,7 +17,10 @@ const forMs = 2_500;
  * to finish its work.
  */
 const quietMs = 4_000;
-/** When the shards are distributed, and when the groups are usually ready for transactions. */
+/**
+ * The times, in ms, at which the shards are distributed over the groups (`spreadMs`), and by which
+ * the groups are usually ready for transactions (`readyMs`).
+ */
 const spreadMs = 500;
 const readyMs = 800;
 
@@ -28,7 +31,7 @@ const kinds: readonly SketchedKind[] = [
   ...(['stall', 'partition', 'deafen', 'mute', 'loss', 'delay', 'duplication', 'replay'] as const),
 ] satisfies readonly FaultKind[];
 
-/** A step before its appended value is chosen. */
+/** A generated transaction step whose value to append has not been chosen yet. */
 interface StepSketch {
   readonly shard: number;
   readonly isRead: boolean;
@@ -75,7 +78,7 @@ export function transactionSchedules(): fc.Arbitrary<GroupsSchedule> {
     });
 }
 
-/** Half of the times fall into short bursts, so that transactions overlap. */
+/** Generates a time. Half of the times fall into short bursts, so that transactions overlap. */
 function randomTime(): fc.Arbitrary<number> {
   const inBurst = fc.tuple(fc.nat(6), fc.nat(12)).map(([k, ms]) => readyMs + 250 * k + ms);
   return fc.oneof(fc.integer({ min: readyMs, max: forMs }), inBurst);

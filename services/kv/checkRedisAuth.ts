@@ -1,6 +1,6 @@
 /**
- * Prevents serving Redis clients from other machines without a password, since any client has full
- * access.
+ * Checks that the Redis port is not open to other machines without a password, because every client
+ * has full access.
  */
 import { isLoopback } from '../../actors/transport/address.js';
 

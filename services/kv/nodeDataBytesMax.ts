@@ -26,7 +26,10 @@ export function memoryBytes(root?: string): number {
   );
 }
 
-/** Reads a cgroup's limit, in v2 or v1. Without a limit, v2 says "max" and v1 about 2^63. */
+/**
+ * Reads a cgroup's memory limit. If there is no limit, cgroup v2 reports "max", and v1 reports
+ * about 2^63.
+ */
 function readMemoryLimit(readFile: CgroupFileReader): number | undefined {
   const text = readFile('memory.max') || readFile('memory.limit_in_bytes');
   return /^\d+\s*$/u.test(text) ? Number(text) : undefined;

@@ -90,7 +90,7 @@ export function inspectGroups(
   });
 }
 
-/** Bootstrap options: the server, its cluster and its folder. */
+/** The options for bootstrapping a server: its id, its cluster and its data folder. */
 export interface KvFounding {
   readonly id: ServerId;
   /** Name of the cluster. */

@@ -63,7 +63,9 @@ export interface KvServer {
   status(): Status;
   /** The status of each group, by name. */
   statuses(): Readonly<Record<string, Status>>;
-  /** Called after each change of role, term or leader, in any of its groups. */
+  /**
+   * Registers a listener for each change of role, term or leader in any of this server's groups.
+   */
   onChange(listener: (status: Status, group: string) => void): void;
   /** Called if the server stops on its own, after a disk failure or an invariant violation. */
   onFailure(listener: (error: Error) => void): void;
@@ -75,7 +77,7 @@ export interface KvServer {
 
 /** A one-line notice for the operator. */
 export interface Notice {
-  /** The subject: a server's id, or the address of a peer that is not a server. */
+  /** What the notice is about: a server's id, or the address of a peer that is not a server. */
   readonly about: string;
   readonly line: string;
 }
@@ -300,7 +302,10 @@ function newestPlan(plans: readonly ShardConfiguration[]): ShardConfiguration {
   return plans.reduce((best, plan) => (supersedes(plan, best) ? plan : best));
 }
 
-/** The Redis address to announce. For a wildcard host, it uses the host of the Raft address. */
+/**
+ * Returns the Redis address to announce. If the front end listens on a wildcard host, the host of
+ * the Raft address is used instead.
+ */
 function redisAddressOf({
   id,
   servers,
@@ -313,7 +318,10 @@ function redisAddressOf({
   return `${host.includes(':') ? `[${host}]` : host}:${redisPort}`;
 }
 
-/** Runs an action on all items concurrently. Calls `done` after the last, with the first error. */
+/**
+ * Runs an action on all items concurrently. Once all have finished, calls `done` with the first
+ * error, if any.
+ */
 function forEachConcurrently<T>(
   items: readonly T[],
   run: (item: T, done: (error?: Error) => void) => void,

@@ -1,10 +1,13 @@
 /** Reads the process's limit on open files, and derives the limit on Redis clients from it. */
 import { readFileSync } from 'node:fs';
 
-/** File descriptors reserved for the log, peers and native clients; at most half of the limit. */
+/**
+ * File descriptors reserved for the log, peers and native clients. If the process's limit is low,
+ * only half of the limit is reserved.
+ */
 const reservedFilesMax = 1_200;
 
-/** Returns undefined if the limit is unknown or there is none. */
+/** Returns the process's limit on open files, or undefined if it is unknown or there is none. */
 export function openFilesMax(): number | undefined {
   try {
     const [, max = ''] =
@@ -16,8 +19,8 @@ export function openFilesMax(): number | undefined {
 }
 
 /**
- * Caps `wanted` Redis clients to the available descriptors. At its limit, the process would drop
- * new connections without any error.
+ * Returns how many of the `wanted` Redis clients the available file descriptors allow. Without this
+ * cap, a process that runs out of descriptors drops new connections without any error.
  */
 export function capClients(filesMax: number | undefined, wanted: number): number {
   if (filesMax === undefined) return wanted;

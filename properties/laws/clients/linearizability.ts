@@ -14,8 +14,8 @@ import type { Verdict } from '../../../sim/linearizability/verdict.js';
 import type { Operation } from '../../../sim/run.js';
 
 /**
- * Returns two invariants for a state machine with the specification `model`: every history is
- * linearizable, and the check finishes within `limits`.
+ * Returns two invariants: every history is linearizable with respect to the specification `model`,
+ * and the check finishes within `limits`.
  */
 export function linearizability<S, I, O>(
   model: Model<S, I | undefined, O>,

@@ -1,6 +1,7 @@
 /**
- * Every later leader has every acknowledged entry. This follows from Leader Completeness if only
- * committed entries are acknowledged, but this check relies only on the responses to clients.
+ * Once an entry is acknowledged to a client, every later leader has it. This follows from Leader
+ * Completeness if only committed entries are acknowledged, but this check relies only on the
+ * responses to clients.
  */
 import type { Applied, ServerStep } from '../../../actors/serverActor.js';
 import type { ServerId } from '../../../machines/entry.js';
@@ -18,7 +19,7 @@ class NothingAcknowledgedIsLostWatch implements Watch {
   /** Terms of applied entries, by index. */
   readonly #terms: number[] = [];
   #newestTerm = 0;
-  /** The highest acknowledged index, and the highest term in the cluster at that time. */
+  /** The highest index acknowledged to a client, and (`since`) the cluster's highest term then. */
   #acknowledged = { index: 0, since: 0 };
 
   applied(_server: ServerId, { entry }: Applied): undefined {

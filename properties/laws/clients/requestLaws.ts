@@ -19,9 +19,9 @@ class OncePerRequestWatch implements Watch {
   /** The index of the last entry that each server's state machine executed. */
   readonly #lastExecuted = new Map<ServerId, number>();
   readonly #executed = new Set<string>();
-  /** Maps each id to its request, for requests that have several ids. */
+  /** For requests that were sent under several ids, maps each id to the request's number. */
   readonly #requests = new Map<string, number>();
-  /** The id under which each such request was executed. */
+  /** For each request that was sent under several ids, the id under which it was executed. */
   readonly #executedAs = new Map<number, string>();
   #requestCount = 0;
 

@@ -8,7 +8,9 @@ import type { Applied } from '../../../actors/serverActor.js';
 import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
-/** The documented number of sequences a session may use, from its first unacknowledged one on. */
+/**
+ * The documented limit on a session's sequence numbers, counted from its first unacknowledged one.
+ */
 const requestsInFlightMax = 256;
 
 export const sessionsFollowTheLog: Law = {
@@ -35,7 +37,7 @@ class SessionsWatch implements Watch {
   #lastIndex = 0;
 
   applied(server: ServerId, { entry, outcome }: Applied): string | undefined {
-    // Only the first application of each entry counts. First applications occur in log order.
+    // Skip an entry that some server has applied before. New entries arrive here in log order.
     if (entry.index <= this.#lastIndex) return undefined;
     this.#lastIndex = entry.index;
     const { kind, sessionId, index } = entry;

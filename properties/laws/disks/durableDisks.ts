@@ -14,7 +14,7 @@ const noWrites: readonly Persist[] = [];
 export class DurableDisk {
   currentTerm = 0;
   votedFor: ServerId | undefined;
-  /** The index just before the log. A snapshot covers everything up to it. */
+  /** The index just before the log's first entry. A snapshot covers everything up to it. */
   baseIndex = 0;
   lastIndex = 0;
   /** Terms by index, from `baseIndex` on. */

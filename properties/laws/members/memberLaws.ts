@@ -22,7 +22,7 @@ class RetiredWatch implements Watch {
   /** The retired ids in the latest committed configuration, which is at `#index`. */
   #retired: readonly ServerId[] = [];
   #index = 0;
-  /** The configuration that was checked last. */
+  /** The configuration that was checked most recently. */
   #lastChecked: Configuration | undefined;
 
   step(server: ServerId, { after }: ServerStep): string | undefined {

@@ -52,7 +52,10 @@ class ConfigurationWatch implements Watch {
     return this.#checkLatest(server, current, indexes);
   }
 
-  /** Checks that a committed configuration is the same on all servers, from log or snapshot. */
+  /**
+   * Checks that all servers agree on a committed configuration, whether they read it from the log
+   * or from a snapshot.
+   */
   #checkCommitted(server: ServerId, { configuration, commitIndex }: ServerContext) {
     const { index } = configuration;
     if (index === 0 || index > commitIndex) return undefined;

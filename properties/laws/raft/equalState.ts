@@ -20,7 +20,7 @@ class EqualStateWatch implements Watch {
     'an entry was answered by two servers': 0,
     'the states of two servers were compared': 0,
   };
-  /** The first result for each index, and the server that produced it. */
+  /** For each log index, the first result that any server produced, and that server. */
   readonly #firstResults: { outcome: Outcome; server: ServerId }[] = [];
   /** The first state digest seen at each applied index. */
   readonly #firstDigests = new Map<number, { server: ServerId; digest: string }>();

@@ -11,7 +11,7 @@ import type { Log } from '../../../machines/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { sameContent } from './logMatching.js';
 
-/** Number of entries compared at each step that changes the log. */
+/** How many entries are compared with the copy at each step that changes a leader's log. */
 const entriesPerStep = 32;
 
 export const leaderAppendOnly: Law = {
@@ -67,7 +67,10 @@ class LeaderAppendOnlyWatch implements Watch {
   }
 }
 
-/** Whether the log still matches the copy at its end and in up to `checksMax` other entries. */
+/**
+ * Compares the log with the copy: its last entry, and up to `checksMax` others. Returns whether
+ * they match.
+ */
 function matchesCopy(copy: LeaderLogCopy, log: Log, checksMax = log.length): boolean {
   const { entries } = copy;
   const end = entries.length - 1;

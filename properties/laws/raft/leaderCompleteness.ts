@@ -8,7 +8,7 @@ import type { Law } from '../../../sim/law.js';
 
 interface Committed {
   readonly entryTerm: number;
-  /** The term that the first server to commit the entry was in at that time. */
+  /** The term in which the entry was first committed: the current term of the committing server. */
   readonly inTerm: number;
 }
 
@@ -24,7 +24,8 @@ export const leaderCompleteness: Law = {
         const { commitIndex, log, currentTerm } = after.context;
         for (let index = before!.context.commitIndex + 1; index <= commitIndex; index++) {
           const entryTerm = log.termAt(index);
-          // Entries that arrive in a snapshot were already recorded for another server.
+          // Skip entries that arrived in a snapshot. They were recorded when another server
+          // committed them.
           if (entryTerm !== undefined) committed[index] ??= { entryTerm, inTerm: currentTerm };
         }
         if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;

@@ -1,4 +1,4 @@
-/** Log time, the only clock of state machines, never decreases, whatever wall clocks say. */
+/** Log time, the only clock that state machines see, never decreases, even if wall clocks do. */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Law } from '../../../sim/law.js';
 

@@ -42,7 +42,10 @@ function isMessage(event: ServerEvent): event is Message {
   return 'from' in event;
 }
 
-/** Formats a message without its payload bytes, which Log Matching and Snapshots Agree check. */
+/**
+ * Formats a message without its payload. The invariants Log Matching and Snapshots Agree check the
+ * payload.
+ */
 function messageText(message: Message, to: ServerId): string {
   const { from, type, term } = message;
   return `${from} ${to} ${type} ${term} ${fieldsText(message)}`;
@@ -193,7 +196,7 @@ export const chunksInOrder: Law = {
 
 class ChunksInOrderWatch implements Watch {
   readonly sometimes = { 'a piece of a snapshot followed another': 0 };
-  /** The index of the snapshot that each server is receiving, and the end offset so far. */
+  /** For each server, the index of the snapshot that it is receiving, and the offset reached. */
   readonly #partialSnapshots = new Map<ServerId, { index: number; end: number }>();
 
   started(server: ServerId): undefined {

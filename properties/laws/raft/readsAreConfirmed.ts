@@ -27,7 +27,7 @@ interface LeaderMessage {
 /** A read that waits to be confirmed. */
 interface PendingRead {
   readonly atMs: number;
-  /** The cluster's commit index and latest leader term when the read arrived. */
+  /** The cluster's commit index when the read arrived, and the latest term with a leader then. */
   readonly committed: number;
   readonly electedTerm: number;
 }

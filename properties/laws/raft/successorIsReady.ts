@@ -16,7 +16,7 @@ export const successorIsReady: Law = {
 class SuccessorIsReadyWatch implements Watch {
   readonly sometimes = { 'a successor was told': 0 };
   readonly #servers = new Map<ServerId, ServerContext>();
-  /** Servers that returned with a different store. They receive no messages from their peers. */
+  /** Servers that restarted with a different store. Their peers' messages do not reach them. */
   readonly #replacedServers = new Set<ServerId>();
 
   started(server: ServerId, { after }: ServerStep): undefined {

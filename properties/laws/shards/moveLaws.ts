@@ -12,7 +12,7 @@ export interface ShardView {
   serves(machine: StateMachine<any, any, any, any>, shard: number): boolean;
 }
 
-/** Tracks the newest shard status of each group, from its server with the highest applied index. */
+/** Tracks each group's newest shard status, taken from the server that has applied the most. */
 export class NewestStates {
   readonly #view: ShardView;
   readonly #groups = new Map<string, { readonly index: number; readonly status: ShardStatus }>();
@@ -131,8 +131,8 @@ export function planComesTrue(view: ShardView): GroupsLaw {
 }
 
 /**
- * Describes the first difference from the newest plan. Returns undefined if there is no difference
- * or no plan.
+ * Describes the first way in which the groups' statuses differ from the newest plan. Returns
+ * undefined if they match it, or if there is no plan.
  */
 function difference(statuses: readonly (readonly [string, ShardStatus])[]): string | undefined {
   const plans = statuses.map(([, { plan }]) => plan);

@@ -1,17 +1,17 @@
 /**
- * Atomicity of cross-group transactions. It is checked on each group's newest state, once no
- * transaction is in flight.
+ * Atomicity: a cross-group transaction applies all of its steps or none. This is checked on each
+ * group's newest state, once no transaction is in flight.
  */
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 
 /** How the atomicity invariant inspects the state of transactions. */
 export interface TransactionView {
-  /** Returns how many steps each transaction has applied in this group's shards, by name. */
+  /** Returns, by transaction name, the number of steps applied in this group's shards. */
   doneIn(machine: StateMachine<any, any, any, any>): ReadonlyMap<string, number>;
   /** Returns the number of transactions and moves that lock shards in this group. */
   heldIn(machine: StateMachine<any, any, any, any>): number;
-  /** Returns the total number of steps of each transaction that was started, by name. */
+  /** Returns, by transaction name, the total number of steps of each started transaction. */
   wanted(): ReadonlyMap<string, number>;
   /** Whether a live client is waiting for a transaction. */
   isWaiting(): boolean;

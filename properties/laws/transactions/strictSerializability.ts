@@ -6,7 +6,7 @@ import type { GroupsLaw } from '../../../sim/groups/groupsLaw.js';
 import { checkTransactions } from '../../../sim/transactions/checkTransactions.js';
 import type { Transaction } from '../../../sim/transactions/transaction.js';
 
-/** `history` is called when the run is over. */
+/** Returns the invariant. It calls `history` to get the transactions when the run is over. */
 export function strictSerializability(history: () => readonly Transaction[]): GroupsLaw {
   return {
     name: 'Strict Serializability',

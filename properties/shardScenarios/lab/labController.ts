@@ -1,4 +1,7 @@
-/** Clients of the cluster that holds the plan: a standalone controller, or the first group. */
+/**
+ * Scenario clients that read and change the shard plan. The plan is held by a standalone controller
+ * or by the first group.
+ */
 import { type Codec, jsonCodec } from '../../../actors/applying/stateMachine.js';
 import { bytesCodec } from '../../../services/kv/store/kvStore.js';
 import { slotCodec } from '../../../services/kv/store/slots.js';
@@ -110,18 +113,18 @@ export class LabController {
   }
 }
 
-/** A group that does not report its status within this time, in ms, has not reached the plan. */
+/** Timeout for a group's status, in ms. A group that exceeds it counts as not matching the plan. */
 const statusTimeoutMs = 500;
 const pollMs = 20;
 
-/** Changes a scenario's plan by group numbers, and waits for the groups to converge to it. */
+/** Lets a scenario change the plan, naming groups by number, and wait until the groups match it. */
 export class LabPlan {
   readonly #lab: LabTime;
   readonly #controller: LabController;
   readonly #groups: readonly LabClient[];
   #latest = unplanned;
 
-  /** `groups` has one client per group. */
+  /** `groups` holds one client for each group, indexed by group number. */
   constructor(lab: LabTime, controller: LabController, groups: readonly LabClient[]) {
     this.#lab = lab;
     this.#controller = controller;

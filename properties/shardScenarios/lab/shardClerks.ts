@@ -1,6 +1,6 @@
 /**
- * Clerks, the labs' term for store clients. They route each key to its group, follow redirects, and
- * record a history that is checked at the end.
+ * The store clients of the scenarios, called clerks in the MIT labs. They route each key to its
+ * group, follow redirects, and record a history that is checked at the end.
  */
 import { keySlot, slotCount } from '../../../services/kv/store/keySlot.js';
 import { encodeCommand, operation } from '../../../services/kv/store/kvCommand.js';
@@ -51,7 +51,7 @@ function parseReply(reply: string): KvValue {
 const readTimeoutMs = 500;
 /** The delay before a retry or before following a redirect, in ms. */
 const retryDelayMs = 5;
-/** The delay before reloading the plan after a redirect without a destination, in ms. */
+/** How long to wait before reloading the plan after a redirect that names no group, in ms. */
 const reloadDelayMs = 50;
 
 export class ShardClerks {
@@ -114,7 +114,10 @@ class ClerkRouter {
     }
   }
 
-  /** Returns undefined if a read times out. Writes have no timeout, since they may have applied. */
+  /**
+   * Sends one request. Returns undefined if a read times out. Writes have no timeout, because a
+   * write that timed out might still have been applied.
+   */
   *#sendOnce(group: string, input: KvInput): Task<string | undefined> {
     const kind = input.type === 'get' ? 'query' : 'command';
     const timeoutMs = kind === 'query' ? readTimeoutMs : undefined;
@@ -124,7 +127,9 @@ class ClerkRouter {
     return undefined;
   }
 
-  /** A slot's owner. Without a plan, that is the first group. */
+  /**
+   * Returns the group that owns a slot. While there is no plan, the first group owns every slot.
+   */
   *#groupOf(slot: number): Task<string> {
     this.#plan ??= yield* this.#loadPlan();
     return this.#redirects.get(slot) ?? ownerOf(this.#plan.ranges, slot) ?? groupName(0);

@@ -33,7 +33,9 @@ import {
 /** The poll interval for new configurations, in ms. */
 const pollMs = 50;
 
-/** Sends each new configuration to every group. A group that is down receives it on return. */
+/**
+ * Sends each new configuration to every group. A group that is down receives it once it is back up.
+ */
 function* broadcastPlans(lab: LabTime, controller: LabController, groups: LabClient[]): Task {
   for (let lastNumber = 0; ; yield pollMs) {
     const configuration = yield* controller.query();
@@ -46,8 +48,8 @@ function* broadcastPlans(lab: LabTime, controller: LabController, groups: LabCli
 
 const servers = 3;
 /**
- * The network location of clients and of links between groups. No server shares it, so cutting off
- * a server does not cut them off too.
+ * The network location of clients and of links between groups. It differs from every server's
+ * location, so that cutting off a server leaves the clients and links connected.
  */
 const besideNoServer = servers;
 /** The id of the random stream from which each cluster's seed is drawn. */
@@ -57,7 +59,7 @@ const clusterPurpose = 110;
 export interface ShardLabSettings {
   /** The scenario's id, such as `S1`. */
   readonly row: string;
-  /** The test's name in the labs. */
+  /** The name of the corresponding test in the MIT labs. */
   readonly name: string;
   /** The number of groups. Default: 3. */
   readonly groups?: number;
@@ -196,8 +198,8 @@ export class ShardLab extends LabTime {
 const controllerMachine = (shards?: number) => replicate({ shards: shardsMachine(shards) });
 
 /**
- * Settings that keep a log near `limit` bytes, given entries of at least 50 bytes. Segments are
- * small, because a log on disk is truncated only by whole segments.
+ * Returns settings that keep a log near `limit` bytes, assuming entries of at least 50 bytes. They
+ * use small segments, because a log on disk is truncated only by whole segments.
  */
 function limitedLog(limit: number) {
   const snapshotAfterEntries = Math.max(1, Math.floor(limit / 50));

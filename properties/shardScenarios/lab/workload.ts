@@ -1,4 +1,7 @@
-/** The scenarios' workloads: keys with expected values, and clerks that access shared keys. */
+/**
+ * Generates the scenarios' load, either on keys whose expected values are tracked, or on keys that
+ * several clerks share.
+ */
 import type { Clerk } from '../../../sim/scenarios/clerks.js';
 import { assertThat } from '../../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task, TaskHandle } from '../../../sim/scenarios/lab/task.js';
@@ -28,7 +31,9 @@ export class ExpectedValues {
     this.#clerk = clerks.clerk();
   }
 
-  /** Writes a random text of `length` characters to the given keys, or to all, with a new clerk. */
+  /**
+   * Uses a new clerk to write a random text of `length` characters to `keys` (default: all keys).
+   */
   write(length: number, ...keys: readonly string[]): void {
     const clerk = this.#clerks.clerk();
     for (const key of keys.length === 0 ? this.keys : keys) {
@@ -50,8 +55,8 @@ export class ExpectedValues {
   }
 
   /**
-   * Asserts that the given keys, or all, have their expected values. Uses a new clerk, which routes
-   * by the current plan and so exposes writes that went to a stale owner.
+   * Asserts that `keys` (default: all keys) have their expected values. It reads through a new
+   * clerk, which routes by the current plan and so exposes writes that went to a former owner.
    */
   check(...keys: readonly string[]): void {
     const clerk = this.#clerks.clerk();
@@ -99,8 +104,8 @@ export function writeKeys(lab: ShardLab, keys: readonly string[], length: number
 /** Pending requests must complete within this time after the workload stops, in ms. */
 export const settledWithinMs = 20_000;
 /**
- * Maximum pause between a clerk's calls, in ms. It is multiplied by the number of clerks, which
- * keeps the total request rate constant.
+ * Multiplied by the number of clerks, this gives the maximum pause between a clerk's calls, in ms.
+ * The total request rate is thus the same for any number of clerks.
  */
 const pauseMsPerClerk = 10;
 

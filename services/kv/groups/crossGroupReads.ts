@@ -1,7 +1,7 @@
 /**
- * Read-only commands on keys of several groups. They read a consistent snapshot without a log
- * entry: the keys are read optimistically, from local replicas where possible, and each group then
- * validates its part.
+ * Runs read-only commands whose keys are in several groups. They see a consistent snapshot without
+ * writing a log entry: the keys are read optimistically, from local replicas where possible, and
+ * each group then validates its part.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { TimeSlicer } from '../../../actors/timeSlicer.js';
@@ -83,7 +83,10 @@ class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply>
   readonly #command: Uint8Array;
   readonly #options: CrossGroupReadsOptions;
   readonly #readings: ReadValidationBatcher;
-  /** The command, split by group. Released after use, because many reads can be pending. */
+  /**
+   * The command, split by group. It is cleared after use to save memory, since many reads can be
+   * pending.
+   */
   #split: SplitCommand | undefined;
 
   constructor(

@@ -1,6 +1,7 @@
 /**
- * Runs commands on keys of several groups as distributed transactions. A command that cannot be
- * split fails with CROSSSLOT, as every such command does in Redis Cluster.
+ * Runs commands whose keys are in several groups as distributed transactions. A command that cannot
+ * be split by group fails with CROSSSLOT, the error that Redis Cluster gives for any command across
+ * slots.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import type { ShardObjection } from '../../shardable/shardable.js';

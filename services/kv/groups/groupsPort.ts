@@ -42,7 +42,10 @@ export interface GroupsPortOptions {
    * is hosted here. The list may change while the port is in use.
    */
   readonly hosted: readonly HostedGroup[];
-  /** Returns the connection to a group that is not hosted here, always the same one. */
+  /**
+   * Returns the connection to a group that is not hosted here. Repeated calls for a group return
+   * the same connection.
+   */
   readonly remote: (name: string) => GroupAccess;
   /** The members of `CommandPort` that describe this process and need no routing. */
   readonly processInfo: Omit<CommandPort, 'execute' | 'query' | 'isSharded' | 'slots'>;
@@ -142,11 +145,11 @@ export class GroupsPort implements CommandPort {
     const mayCoverAllKeys = opcode === operation.scan || opcode === operation.transaction;
     if (!mayCoverAllKeys || !coversAllKeys(command)) return undefined;
     if (opcode === operation.scan) return (done) => this.#scan.run(command, done);
-    // An EXEC that contains such a command cannot run atomically across groups.
+    // An EXEC that contains a command on the whole keyspace cannot run atomically across groups.
     return (done) => done({ type: 'done', index: 0, value: crossSlot });
   }
 
-  /** Any group can run a command without keys, such as a malformed one. */
+  /** Runs a command that has no keys, such as a malformed one. Any group can run it. */
   #runOnAnyGroup(kind: 'execute' | 'query', command: Uint8Array, done: OnOutcome): void {
     this.#options.hosted[0]!.port[kind](command, done);
   }
@@ -157,9 +160,9 @@ const runImmediately = (run: () => void) => run();
 type PendingCommand = readonly [command: Uint8Array, done: OnOutcome];
 
 /**
- * Passes commands straight to the group while the cluster has only one. Once there are more, it
- * waits for the commands in flight, and then hands the redirected ones to `fallback`, ahead of all
- * later ones.
+ * The fast path for a cluster with one group: passes commands straight to that group. Once there
+ * are more groups, it waits for the commands in flight. It then hands those that were redirected to
+ * `fallback`, ahead of all later commands.
  */
 class SingleGroupPath {
   readonly #hosted: readonly HostedGroup[];

@@ -142,7 +142,8 @@ export class GroupsSlotMap implements SlotMap {
         hostedGroup === undefined
           ? this.#hasRespondedRecently(name)
           : hostedGroup.leaderId() !== undefined;
-      // Without a known leader, name this process: it is up, and waits for the election.
+      // If no leader is known, direct clients to this process. It is up, and holds their commands
+      // until a leader is elected.
       const preferredServer =
         hostedGroup === undefined ? leader : (hostedGroup.leaderId() ?? hostedGroup.serverId);
       const processes = processesOf(fronts, preferredServer, ids);
@@ -162,7 +163,10 @@ function sortByGroupName<T>(byName: readonly (readonly [name: string, T])[]) {
   return byName.toSorted(([a], [b]) => a.length - b.length || (a < b ? -1 : 1));
 }
 
-/** Maps front-end addresses to process ids. A process's id derives from its first group. */
+/**
+ * Maps front-end addresses to process ids. A process's id is derived from the first group that it
+ * hosts.
+ */
 function processIdsByAddress(
   statuses: ReadonlyMap<string, ShardStatus>,
 ): ReadonlyMap<string, string> {
@@ -175,7 +179,7 @@ function processIdsByAddress(
   return ids;
 }
 
-/** A group's processes, with the leader first. */
+/** Returns the processes that host a group's servers, with the leader first. */
 function processesOf(
   fronts: ShardStatus['fronts'],
   leader: ServerId | undefined,
@@ -198,7 +202,7 @@ function processId(group: string, server: ServerId): string {
   return words.map((word) => word.toString(16).padStart(8, '0')).join('');
 }
 
-/** FNV-1a, followed by MurmurHash3's finalizer. */
+/** Hashes a text with FNV-1a, followed by MurmurHash3's finalizer. */
 function hashText(text: string): number {
   let value = 0x811c9dc5;
   for (let index = 0; index < text.length; index++) {

@@ -25,7 +25,10 @@ export class RoutingTable {
   /** The statuses of the hosted groups at the last refresh. */
   #statuses: ShardStatus[] = [];
   #plan = unplanned;
-  /** Cached owner by slot. An entry is valid only if its generation is the current one. */
+  /**
+   * The cached owner of each slot. An entry is valid only if it was written in the current
+   * generation of the cache.
+   */
   readonly #owners = Array.from<string>({ length: slotCount }).fill('');
   readonly #generations = new Uint32Array(slotCount);
   #generation = 0;
@@ -57,7 +60,7 @@ export class RoutingTable {
     return this.moveOf(slot) !== undefined;
   }
 
-  /** Returns that migration, if any. */
+  /** Returns the migration that is moving a slot away from a hosted group, if there is one. */
   moveOf(slot: number): OpenMove | undefined {
     this.#refresh();
     for (const { open } of this.#statuses) {
@@ -120,8 +123,9 @@ export class RoutingTable {
   }
 
   /**
-   * During a migration, two hosted groups may both claim a slot. A group led by this process wins,
-   * and a group that is migrating the slot away ranks last.
+   * Returns the hosted group that owns a slot, if any. During a migration, two hosted groups may
+   * both claim it. A group led by this process then wins, and a group that is migrating the slot
+   * away ranks last.
    */
   #hostedOwner(slot: number): string | undefined {
     let stableOwner: string | undefined;

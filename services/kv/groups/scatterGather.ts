@@ -72,7 +72,7 @@ export class ScatterGather {
     }
   }
 
-  /** FLUSHALL. It is not atomic across groups. */
+  /** Runs FLUSHALL. It is not atomic across groups. */
   #clear(slots: Slots, done: OnOutcome): void {
     const encodeFor = (ranges: readonly Shards[]) =>
       commandFromFields(operation.clearSlots, 0, rangeArguments(ranges));
@@ -82,7 +82,7 @@ export class ScatterGather {
     );
   }
 
-  /** DBSIZE. */
+  /** Runs DBSIZE by adding up the groups' key counts. */
   #count(slots: Slots, done: OnOutcome): void {
     let count = 0;
     const encodeFor = (ranges: readonly Shards[]) =>
@@ -96,7 +96,7 @@ export class ScatterGather {
     );
   }
 
-  /** KEYS. */
+  /** Runs KEYS by concatenating the groups' matches. */
   #keys(pattern: Uint8Array, slots: Slots, done: OnOutcome): void {
     const keys: Reply[] = [];
     let bytes = 0;
@@ -123,7 +123,10 @@ export class ScatterGather {
     this.#scatterGather({ kind: 'query', slots, encodeFor, onPartReply, finalReply }, done);
   }
 
-  /** Sends the parts, and calls `done` once every slot has a result or an error. */
+  /**
+   * Sends each group its part of the command. Calls `done` once every slot has a result or an
+   * error.
+   */
   #scatterGather(
     { kind, slots: requestedSlots, encodeFor, onPartReply, finalReply }: ScatterRequest,
     done: OnOutcome,
@@ -176,7 +179,10 @@ export class ScatterGather {
 
 const allSlots = Array.from({ length: slotCount }, (_, slot) => slot);
 
-/** A partial write must not get an error reply, which would promise that it had no effect. */
+/**
+ * The outcome of a write that succeeded in only some groups. It must not be an error reply, because
+ * that would promise that the write had no effect.
+ */
 const partialOutcome: PortOutcome = {
   type: 'unknown',
   reason: 'some slots were reached, and others were not',

@@ -31,8 +31,9 @@ const backoffMaxMs = 50;
 const localStatusTrustMs = 20;
 
 /**
- * For how many ms after a move began requests are sent to its destination. A slower move suggests
- * that the destination is down, and a command sent there would have an unknown outcome.
+ * Requests are sent straight to a move's destination during this many ms after the move began. If a
+ * move takes longer, its destination may be down, and a command sent there would have an unknown
+ * outcome.
  */
 const followMoveMs = 100;
 
@@ -46,7 +47,7 @@ export interface ShardRouterOptions {
   readonly timeoutMs: number;
 }
 
-/** A command or query with its slots, of which there is at least one. */
+/** A command or query, with the slots that it accesses. There is at least one slot. */
 export interface SlotRequest {
   readonly kind: 'execute' | 'query';
   readonly bytes: Uint8Array;
@@ -64,7 +65,7 @@ interface RoutedRequest {
   readonly request: SlotRequest;
   /** Time of the first redirect, or of the first send to a migration's destination, if any. */
   firstRedirectMs: number | undefined;
-  /** Number of redirects to another group. */
+  /** How many times the request has been redirected to another group. */
   hops: number;
   /** Time of the latest rejection, and earliest time of the next retry. */
   rejectedMs: number;
@@ -130,7 +131,7 @@ export class ShardRouter {
   #destinationOf({ slots, onRedirect }: SlotRequest): string | undefined {
     const { routingTable, clock } = this.#options;
     const move = onRedirect === undefined ? routingTable.moveOf(slots[0]!) : undefined;
-    // `move.at` comes from the leader's clock, which may be ahead.
+    // `move.at` comes from the leader's clock, which may be ahead of this process's clock.
     if (move === undefined || Math.abs(clock.wallMs() - move.at) >= followMoveMs) return undefined;
     return slots.every((slot) => move.first <= slot && slot <= move.last) ? move.to : undefined;
   }

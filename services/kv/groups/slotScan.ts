@@ -1,7 +1,7 @@
 /**
- * SCAN across groups. A cursor is a key hash, and hashes are ordered by slot, so a scan walks the
- * slots and queries the current owner of each. A key that exists throughout is returned exactly
- * once, even if its slot migrates.
+ * Implements SCAN across groups. A cursor is a key hash, and hashes are ordered by slot, so a scan
+ * walks the slots and queries the current owner of each. A key that exists during the whole scan is
+ * returned exactly once, even if its slot migrates.
  */
 import type { Shards } from '../../shardable/shardRanges.js';
 import { FieldReader } from '../protocol/fields.js';
@@ -27,7 +27,10 @@ interface Scan {
 export class SlotScan {
   readonly #router: ShardRouter;
   readonly #routingTable: RoutingTable;
-  /** Number of slots per query, adapted so that they hold about COUNT keys. */
+  /**
+   * Number of slots that one query covers. It is adjusted so that a query examines about COUNT
+   * keys.
+   */
   #slotSpan = 64;
 
   constructor(router: ShardRouter, routingTable: RoutingTable) {

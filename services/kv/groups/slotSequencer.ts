@@ -19,10 +19,14 @@ import { slotCount } from '../store/keySlot.js';
 import { commandFromFields, firstQueryOpcode, operation } from '../store/kvCommand.js';
 import type { SlotRequest } from './shardRouter.js';
 
-/** Limits of a batch, which servers apply without interruption. */
+/**
+ * The size limits of a batch. They are needed because servers apply a batch without interruption.
+ */
 const batchBytesMax = 256 * 1024;
 const batchLengthMax = 1000;
-/** Longer writes are not worth copying into a batch with other slots. */
+/**
+ * Maximum size of a write that shares a batch with other slots. Longer ones are not worth copying.
+ */
 const sharedBytesMax = 4 * 1024;
 
 export interface SlotSequencerOptions {
@@ -39,12 +43,15 @@ interface QueuedCommand {
   readonly command: Uint8Array;
   readonly slots: readonly number[];
   readonly done: OnOutcome;
-  /** Number of its slots in which another command is ahead of it. */
+  /** The number of slot queues in which this command is still behind another command. */
   blockedCount: number;
   isCompleted: boolean;
 }
 
-/** A future log entry: the commands at the head of some slots' queues, grouped by slot. */
+/**
+ * The commands that will form one log entry. They come from the heads of one or more slots' queues,
+ * and are grouped by slot.
+ */
 interface Batch {
   readonly commands: QueuedCommand[];
   readonly slots: number[];
@@ -55,14 +62,14 @@ export class SlotSequencer {
   readonly #options: SlotSequencerOptions;
   /** For each slot, the commands in flight followed by those that wait. */
   readonly #queues = Array.from<QueuedCommand[] | undefined>({ length: slotCount });
-  /** Commands submitted in this event-loop tick that are not blocked. */
+  /** The commands submitted in this event-loop tick that wait for no earlier command. */
   #ready: QueuedCommand[] = [];
 
   constructor(options: SlotSequencerOptions) {
     this.#options = options;
   }
 
-  /** `slots` must be non-empty and free of duplicates. */
+  /** Queues a command on each of its slots. `slots` must be non-empty and free of duplicates. */
   submit(command: Uint8Array, slots: readonly number[], done: OnOutcome): void {
     const queued: QueuedCommand = { command, slots, done, blockedCount: 0, isCompleted: false };
     for (const slot of slots) {
@@ -84,7 +91,10 @@ export class SlotSequencer {
     this.#options.flush();
   };
 
-  /** Sends commands that head all of their queues, batched with those behind them. */
+  /**
+   * Sends commands that are first in all of their slots' queues. Commands queued behind them may
+   * join the same batch.
+   */
   #sendHeads(heads: readonly QueuedCommand[]): void {
     const batches = new Map<string | undefined, Batch>();
     for (const head of heads) {
@@ -93,7 +103,7 @@ export class SlotSequencer {
       const mayShare = group !== undefined && commands.every(isShortWrite);
       const openBatch = batches.get(group);
       if (mayShare && openBatch !== undefined && tryAddToBatch(openBatch, commands)) continue;
-      // Send the open batch first, to preserve submission order.
+      // Send the batch that is being filled first, to preserve submission order.
       if (openBatch !== undefined) this.#sendBatch(openBatch);
       batches.delete(group);
       if (mayShare)
@@ -137,8 +147,8 @@ export class SlotSequencer {
   }
 
   /**
-   * Dequeues the completed commands of an entry and sends the next ones. Commands that their
-   * callbacks submitted are already at the back of the queues.
+   * Dequeues the completed commands of a log entry, and sends the next ones. Any commands that the
+   * completion callbacks submitted are already at the back of the queues.
    */
   #complete(completed: readonly QueuedCommand[], slots: readonly number[]): void {
     for (const queued of completed) queued.isCompleted = true;
@@ -159,7 +169,10 @@ export class SlotSequencer {
 
 const isPending = ({ isCompleted }: QueuedCommand) => !isCompleted;
 
-/** Excludes reads: their replies can be megabytes, which a batch would copy on every server. */
+/**
+ * Whether a command is a short write to one slot, which may share a batch with other slots. Reads
+ * may not: their replies can be megabytes, which a batch would copy on every server.
+ */
 function isShortWrite({ command, slots }: QueuedCommand): boolean {
   const isWrite = command[0]! < firstQueryOpcode && !mayHaveLongReply(command);
   return isWrite && slots.length === 1 && command.length <= sharedBytesMax;
@@ -183,8 +196,9 @@ function tryAddToBatch(batch: Batch, commands: readonly QueuedCommand[]): boolea
 }
 
 /**
- * Returns the head of a queue, extended by reads and by writes with short replies, while they have
- * one slot. A batch stops by itself before its replies get too long.
+ * Returns the commands at the head of a queue that can form one batch, and always at least one. A
+ * batch takes single-slot commands that are reads, or writes with short replies. Reads are safe to
+ * include, because the execution of a batch stops before its replies get too long.
  */
 function batchablePrefix(queue: readonly QueuedCommand[]): QueuedCommand[] {
   let length = 0;
@@ -199,7 +213,10 @@ function batchablePrefix(queue: readonly QueuedCommand[]): QueuedCommand[] {
   return queue.slice(0, Math.max(1, length));
 }
 
-/** Splits a batch's outcome into one per executed command. A failure applies to all commands. */
+/**
+ * Splits a batch's outcome into one outcome per executed command. If the batch failed, every
+ * command gets that failure.
+ */
 function outcomesOf(outcome: PortOutcome, length: number): readonly PortOutcome[] {
   if (outcome.type !== 'done' || outcome.value[0] !== replyType.array) {
     return Array.from({ length }, () => outcome);

@@ -29,7 +29,7 @@ interface CommandParts {
   mergeReplies(replies: ReadonlyMap<string, Reply>): Reply;
 }
 
-/** Returns undefined if the command cannot be split. */
+/** Splits a command by the groups that own its keys. Returns undefined if it cannot be split. */
 export function splitCommand(
   command: Uint8Array,
   groupOf: SlotOwnerLookup,
@@ -124,7 +124,9 @@ class TransactionPart {
   readonly watched: WatchedKey[] = [];
   readonly commands = new TransactionEncoder();
 
-  /** Watched keys get their own command, so that they are checked before anything runs. */
+  /**
+   * Encodes the part. Watched keys get their own command, so they are checked before anything runs.
+   */
   encode(): readonly Uint8Array[] {
     const watchCheck = new TransactionEncoder().encode(this.watched).command;
     const body = this.commands.encode([]).command;
@@ -148,7 +150,8 @@ function splitTransaction(command: Uint8Array, groupOf: SlotOwnerLookup): SplitC
   while (reader.hasMore) {
     const queued = reader.field();
     const parts = splitByKeys(queued, groupOf);
-    // MSETNX may fail while the rest of the EXEC succeeds, so its groups would need their own vote.
+    // An MSETNX across groups is not supported inside EXEC. It may fail while the rest of the EXEC
+    // succeeds, so its groups would need a separate commit vote.
     const needsOwnVote =
       queued[0] === operation.setAllIfAbsent && parts !== undefined && parts.commands.size > 1;
     if (parts === undefined || needsOwnVote) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Group names. The first group has the cluster's name, such as `main`; the others are `main/2`,
- * `main/3` and so on.
+ * Builds and parses group names. The first group has the cluster's name, such as `main`; the others
+ * are `main/2`, `main/3` and so on.
  */
 
 /** Maximum number of groups in a cluster. */
@@ -13,7 +13,10 @@ export function groupNumber(name: string): number {
   return Number(numberedGroupPattern.exec(name)?.[2] ?? 1);
 }
 
-/** Returns the name of the first group of a group's cluster, which is also the cluster's name. */
+/**
+ * Given any group's name, returns that of its cluster's first group, which is also the cluster's
+ * name.
+ */
 export function firstGroup(name: string): string {
   return numberedGroupPattern.exec(name)?.[1] ?? name;
 }

@@ -36,8 +36,8 @@ export interface GroupReconcilerOptions {
 const passIntervalMs = 250;
 
 /**
- * How long new groups wait for another new group to elect a leader before they join the plan
- * without it, in ms. Joining together moves fewer slots.
+ * How long new groups that have a leader wait for those that have none, in ms. After that they join
+ * the plan without them. Waiting pays off because joining together moves fewer slots.
  */
 const joinWaitMs = 10_000;
 
@@ -93,7 +93,10 @@ export class GroupReconciler {
     }
   }
 
-  /** Adds the groups that were never in a plan. Runs only on the first hosted group's leader. */
+  /**
+   * Adds to the plan the groups that were never in one. Only the process that leads the first
+   * hosted group does this.
+   */
   #joinNewGroups(plan: ShardConfiguration): void {
     const { groups, clock } = this.#options;
     const [first] = groups;
@@ -118,7 +121,8 @@ export class GroupReconciler {
   }
 
   /**
-   * Records this process's Redis address and leadership in the group's log, for other processes.
+   * Writes this process's Redis address, and whether it leads, to the group's log, so that other
+   * processes learn them.
    */
   #announce(group: ReconciledGroup): void {
     const { id: server, redisAddress } = this.#options;
@@ -159,7 +163,10 @@ export class GroupReconciler {
     );
   }
 
-  /** Runs an action unless it is running or backing off. `failureText` identifies it in the log. */
+  /**
+   * Runs an action, unless it is already running or is waiting to be retried. `failureText`
+   * identifies the action in log messages.
+   */
   #attempt(failureText: string, run: (done: (error: string | undefined) => void) => void): void {
     const { clock, log } = this.#options;
     if ((this.#nextAttemptMs.get(failureText) ?? 0) > clock.monotonicMs()) return;

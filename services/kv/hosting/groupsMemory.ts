@@ -1,6 +1,6 @@
 /**
- * The memory limit across groups. Only front ends enforce it, so a process polls the remote groups
- * for full servers before it forwards writes to them.
+ * Applies the memory limit across groups. Only Redis front ends enforce the limit. A process that
+ * forwards writes to remote groups therefore polls them for servers that are full.
  */
 
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
@@ -38,7 +38,10 @@ export class GroupsMemory implements DataMemory {
     return this.#groups[0]!.memory.maxBytes;
   }
 
-  /** Whether any server of any group is full. One is enough: a client may write to any group. */
+  /**
+   * Whether any server of any group is over its limit. One such server is enough, because a client
+   * may write to any group.
+   */
   get isFull(): boolean {
     return this.#groups.some(({ memory }) => memory.isFull) || this.#remoteFullServers().length > 0;
   }
@@ -56,7 +59,7 @@ export interface RemoteMemoryOptions {
   readonly clock: Clock;
 }
 
-/** Poll interval in ms, the same as within a group. */
+/** How often remote groups are polled, in ms. Servers poll their own group at the same rate. */
 const pollIntervalMs = 1_000;
 
 /** Tracks the full servers of the groups that this process does not host. */
@@ -70,7 +73,10 @@ export class RemoteMemory {
     this.#options = options;
   }
 
-  /** Ids are prefixed with the group's name, because they are only unique within a group. */
+  /**
+   * The ids of the full servers. Each is prefixed with its group's name, because ids are only
+   * unique within a group.
+   */
   get fullServers(): readonly ServerId[] {
     return [...this.#fullByGroup].flatMap(([group, servers]) =>
       servers.map((id) => `${group}:${id}`),
@@ -85,9 +91,11 @@ export class RemoteMemory {
     for (const cachedGroup of this.#fullByGroup.keys())
       if (!names.includes(cachedGroup)) this.#fullByGroup.delete(cachedGroup);
     for (const group of names) {
-      // The query also reports on its sender. The empty id keeps it from affecting a real server.
+      // This query also tells the group whether its sender is full. Send an empty id, so that no
+      // real server's state is changed.
       connectionTo(group).query(encodeFullServersQuery('', false), (outcome) => {
-        // A group without a leader accepts no writes anyway.
+        // If the query fails, assume that no server is full: a group without a leader accepts no
+        // writes anyway.
         this.#fullByGroup.set(
           group,
           outcome.type === 'done' ? decodeFullServers(outcome.value) : [],

@@ -30,16 +30,17 @@ interface LeaderBalancerOptions {
 
 /** A follower that has been silent for this long counts as down, in ms. */
 const silenceMaxMs = 1_000;
-/** A follower that lags by this many entries would stall clients during a transfer. */
+/**
+ * A follower that lags by this many entries is not made leader, since the transfer would stall
+ * clients.
+ */
 const lagEntriesMax = 1_000;
 /** How long to wait after an election, in ms, so that failed followers can be recognized. */
 const settleDelayMs = 1_500;
 
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
-  /**
-   * When the latest trigger for balancing occurred, in monotonic ms; undefined if none is pending.
-   */
+  /** When balancing was last triggered, in monotonic ms. Undefined if no balancing is pending. */
   #triggeredMs: number | undefined;
   /** The available followers at the last pass, if this process led a group then. */
   #available: ReadonlySet<ServerId> | undefined;
@@ -66,7 +67,7 @@ export class LeaderBalancer {
     const isNotDue = clock.monotonicMs() < (this.#triggeredMs ?? Infinity) + settleDelayMs;
     if (isNotDue || ledGroups.length < 2) return;
     const leaders = groups.map((group) => group.leaderId());
-    // The counts are not final while a group has no leader.
+    // Wait until every group has a leader. Until then, the number of leaders per server may change.
     if (leaders.includes(undefined)) return;
     const leaderCountOf = (server: ServerId) =>
       leaders.filter((leader) => leader === server).length;
@@ -88,8 +89,8 @@ export class LeaderBalancer {
 }
 
 /**
- * The servers that are up and caught up in every group that this process leads and in which they
- * are voters.
+ * Returns the servers that could take over a leadership. Such a server is up and caught up in each
+ * group that this process leads, if it is a voter there.
  */
 function availableFollowers(ledGroups: readonly BalancedGroup[]): ReadonlySet<ServerId> {
   const [available, unavailable] = [new Set<ServerId>(), new Set<ServerId>()];

@@ -1,6 +1,6 @@
 /**
- * A process's connections to all groups. Hosted groups are called directly; the others are reached
- * as a native client, at their addresses in the plan.
+ * Manages a process's connections to all groups. Hosted groups are called directly. For the others,
+ * the process acts as a native client and connects to their addresses in the plan.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { tcpClientPort } from '../../../actors/transport/tcp/nodeTcpClient.js';

@@ -35,7 +35,10 @@ export function processPort(options: ProcessPortOptions): CommandPort {
   return new GroupsPort({ hosted: groups, remote: connectionTo, processInfo, clock });
 }
 
-/** Fields for INFO: those of the first group, one line per other group, and total key counts. */
+/**
+ * Returns the fields for INFO: the first group's status, one line for each other group, and the
+ * total key counts.
+ */
 function statusOf(groups: readonly KvGroupServer[], memory: GroupsMemory) {
   const [first, ...otherGroups] = groups.map((group) => group.statusLines());
   const counts = groups.map((group) => group.counts());

@@ -23,7 +23,7 @@ export interface RemoteGroupOptions {
   /** Connects to the group. Returns undefined while its addresses are unknown. */
   readonly connect: () => GroupConnection | undefined;
   readonly clock: Clock;
-  /** Request timeout in ms. Default 6,000, just above a server's own 5,000. */
+  /** Request timeout in ms. The default is 6,000, just above a server's own timeout of 5,000. */
   readonly timeoutMs?: number;
 }
 
@@ -135,7 +135,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
   #expireRequests(): void {
     const nowMs = this.#options.clock.monotonicMs();
     const isExpired = ({ deadlineMs }: RemoteRequest) => deadlineMs <= nowMs;
-    // Closing completes all of the connection's requests, and discards those not yet sent.
+    // Closing the connection completes all of its requests, and discards those not yet sent.
     if (this.#inFlight.all().some(isExpired)) {
       const connection = this.#connection;
       this.#connection = undefined;

@@ -148,7 +148,7 @@ export class ShardsAdmin {
     const { groups, leaving = {} } = this.#options.plan();
     if (event.type !== 'leave' && event.type !== 'lose') return undefined;
     for (const name of event.groups) {
-      // The planner rejects unknown groups itself.
+      // Skip unknown groups: the planner (the group that holds the plan) rejects them itself.
       if (!Object.hasOwn({ ...groups, ...leaving }, name)) continue;
       const isReachable =
         'status' in (await this.#fetchState(name, this.#options.connectionTo(name)));
@@ -164,7 +164,10 @@ export class ShardsAdmin {
       : undefined;
   }
 
-  /** The next planner if these groups leave; undefined if the planner stays. */
+  /**
+   * Returns the group that would take over the plan if `groups` left. Returns undefined if the
+   * group that now holds the plan is not among them.
+   */
   #nextPlannerAfter(groups: readonly string[]): string | undefined {
     const { planner, groups: plannedGroups } = this.#options.plan();
     if (planner === undefined || !groups.includes(planner)) return undefined;
@@ -174,7 +177,7 @@ export class ShardsAdmin {
   async #validateJoin(groups: ShardGroups): Promise<string | undefined> {
     const plan = this.#options.plan();
     for (const [name, servers] of Object.entries(groups)) {
-      // The planner gives a better error for a group that is already in the plan.
+      // Skip a group that is already in the plan: the planner rejects it with a better error.
       if (addressesOf(plan, name).length > 0 && !Object.hasOwn(plan.leaving ?? {}, name)) continue;
       const client = this.#options.openAt(name, servers);
       const response = await this.#fetchState(name, client);
@@ -217,7 +220,7 @@ export class ShardsAdmin {
       toPromise((done) => client.query(slotCodec.statusQuery, done)),
       toPromise((done) => client.query(countQuery, done)),
     ]).then(async ([status, keys]) => {
-      // Fetch the members last: both queries need a leader, so it is known by now.
+      // Fetch the members after the status. Both queries need the leader, which is known by now.
       const members = await new Promise<MembersReport | undefined>((resolve) =>
         client.members(resolve),
       );
@@ -238,7 +241,8 @@ export class ShardsAdmin {
 }
 
 /**
- * The group to send a change to. If the planner is lost, any surviving group knows its successor.
+ * Returns the group to send a plan change to, which is normally the planner. If the change declares
+ * the planner lost, returns a surviving group, since each knows the planner's successor.
  */
 function plannerAfter(event: ShardsEvent, { planner, groups }: ShardConfiguration) {
   if (planner === undefined || event.type !== 'lose') return planner;

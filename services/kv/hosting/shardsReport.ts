@@ -15,23 +15,23 @@ export interface ShardsReport {
 
 export interface ShardGroupReport {
   readonly name: string;
-  /** The Raft addresses of its servers. */
+  /** The Raft addresses of the group's servers. */
   readonly servers: readonly string[];
   readonly leaderId: ServerId | null;
   /** Why the group's state is unknown, or null. */
   readonly error: string | null;
   /** Whether the group will be removed once it has no slots. */
   readonly isLeaving: boolean;
-  /** Number of slots that it owns. */
+  /** Number of slots that the group owns. */
   readonly slots: number | null;
   readonly ranges: readonly Shards[];
-  /** Number of slots that the plan assigns to it. */
+  /** Number of slots that the plan assigns to the group. */
   readonly slotsPlanned: number;
   readonly rangesPlanned: readonly Shards[];
   readonly keys: number | null;
   /**
-   * For each destination group, the number of slots to be moved there (`slots`), and how many of
-   * them are migrating (`now`).
+   * The slots that this group has yet to hand over, by destination group. `slots` is their number,
+   * and `now` is how many of them are currently migrating.
    */
   readonly leaving: readonly {
     readonly to: string;
@@ -43,7 +43,7 @@ export interface ShardGroupReport {
     /** Number of locked slots; `forMs` is the age of the lock. */
     readonly slots: number;
     readonly forMs: number;
-    /** The participants, as far as this group knows. */
+    /** The groups that take part in the transaction, as far as this group knows. */
     readonly groups: readonly string[];
   }[];
 }
@@ -56,7 +56,7 @@ export type GroupResponse =
   | { readonly status: ShardStatus; readonly keys: number; readonly members?: MembersReport }
   | { readonly error: string };
 
-/** `responses` is keyed by group name. `nowMs` is Unix time. */
+/** Builds the report from each group's response, keyed by group name. `nowMs` is Unix time. */
 export function shardsReport(
   plan: ShardConfiguration,
   responses: ReadonlyMap<string, GroupResponse>,

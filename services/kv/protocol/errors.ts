@@ -29,7 +29,7 @@ export const execAborted = errorReply(
 
 export const notAllowedInTransaction = errorReply('ERR Command not allowed inside a transaction');
 
-/** Rejects commands that may grow the data while it exceeds the memory limit. */
+/** The reply to a command that may grow the data while the data exceeds the memory limit. */
 export const outOfMemoryError = errorReply(
   "OOM command not allowed when used memory > 'maxmemory'.",
 );
@@ -40,10 +40,10 @@ export const wrongArity = (command: string) =>
 export const invalidExpireTime = (command: string) =>
   errorReply(`ERR invalid expire time in '${command}' command`);
 
-/** A command names keys of several groups. */
+/** The reply to a command whose keys are in several groups and that cannot run across them. */
 export const crossSlot = errorReply("CROSSSLOT Keys in request don't hash to the same slot");
 
-/** The port reported that the command was not executed. */
+/** The reply to a command that the `CommandPort` reported as not executed. */
 export const clusterDown = (reason: string) =>
   errorReply(
     `CLUSTERDOWN The cluster has no leader just now; nothing was done, try again (${reason})`,

@@ -101,7 +101,7 @@ export class FieldReader {
   bytes: Uint8Array;
   /** Offset of the next read. */
   offset: number;
-  /** Bounds of the content of the field that was read last. */
+  /** `start` and `end` are the offsets of the content of the most recently read field. */
   start = 0;
   end = 0;
 

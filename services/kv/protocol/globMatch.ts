@@ -1,6 +1,6 @@
 /**
- * Redis glob patterns, as in KEYS, CONFIG GET and COMMAND LIST: `*`, `?`, `[abc]`, `[^a-z]`, and
- * backslash escapes.
+ * Matches Redis glob patterns, as used in KEYS, CONFIG GET and COMMAND LIST. Supports `*`, `?`,
+ * `[abc]`, `[^a-z]` and backslash escapes.
  */
 
 /** Whether the whole of `text` matches, ignoring case. */
@@ -15,7 +15,7 @@ export function globFilter(pattern: string): (text: string) => boolean {
   return (text) => matches(tokens, text);
 }
 
-/** Runs in O(pattern length * text length). */
+/** Whether `characters` match the pattern's tokens. Takes O(pattern length * text length) time. */
 function matches(tokens: readonly Token[], characters: string): boolean {
   let tokenIndex = 0;
   let index = 0;

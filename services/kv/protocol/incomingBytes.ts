@@ -15,7 +15,7 @@ export class IncomingBytes {
   bytes: Uint8Array = emptyBuffer;
   end = 0;
   #ownsBuffer = false;
-  /** An incomplete long message, including its part before `end`. */
+  /** Collects the chunks of an incomplete long message, including the part that `bytes` holds. */
   readonly #collected = new ByteAccumulator();
   /** The number of collected bytes that lie beyond `end`. */
   #collectedBytes = 0;

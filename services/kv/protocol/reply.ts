@@ -20,7 +20,7 @@ import { latin1Bytes } from './latin1.js';
 
 export type Reply = Uint8Array;
 
-/** The type bytes. */
+/** The first byte of an encoded reply, for each type of reply. */
 export const replyType = {
   status: 0x2b,
   error: 0x2d,

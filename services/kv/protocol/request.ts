@@ -14,7 +14,7 @@ export interface Request {
   readonly ends: readonly number[];
 }
 
-/** A view of an argument. */
+/** Returns an argument's bytes as a view into the request's buffer, without copying. */
 export function argument(request: Request, index: number): Uint8Array {
   return request.bytes.subarray(request.starts[index], request.ends[index]);
 }
@@ -34,7 +34,7 @@ export function integerArgument(request: Request, index: number): number | bigin
   return parseInteger(request.bytes, request.starts[index], request.ends[index]);
 }
 
-/** Returns a copy of the request that stays valid. */
+/** Returns a copy of the request that stays valid after the next request is parsed. */
 export function copyRequest({ bytes, count, starts, ends }: Request): Request {
   const from = starts[0]!;
   const shifted = (positions: readonly number[]) =>

@@ -13,7 +13,8 @@ export interface CommandPort {
   execute(command: Uint8Array, done: (outcome: PortOutcome) => void): void;
   /**
    * Performs a linearizable read, which sees every write acknowledged before this call. `whenRoom`
-   * provides backpressure: a long result is not computed until it runs its callback.
+   * provides backpressure: the port passes it a callback, and computes a long result only when that
+   * callback is run.
    */
   query(
     query: Uint8Array,
@@ -33,7 +34,10 @@ export interface CommandPort {
   readonly memory?: DataMemory | undefined;
   /** Implements the RAFTCHART commands. If absent, they return an error. */
   readonly admin?: ProcessAdmin | undefined;
-  /** Whether the keys are divided among several logs, which are not ordered among each other. */
+  /**
+   * Whether the keys are divided among several logs. Entries of different logs have no common
+   * order.
+   */
   readonly isSharded?: boolean;
   /** The owners of the slots. If absent, this port serves all slots. */
   readonly slots?: SlotMap | undefined;
@@ -44,7 +48,10 @@ export interface DataMemory {
   readonly usedBytes: number;
   /** `maxmemory`; 0 means no limit. */
   readonly maxBytes: number;
-  /** Whether this or another server is over its limit, so that growing writes are rejected. */
+  /**
+   * Whether this or another server is over its limit. If so, writes that may grow the data are
+   * rejected.
+   */
   readonly isFull: boolean;
 }
 
@@ -101,6 +108,9 @@ export interface PortResult {
   readonly value: Uint8Array;
   /** The group whose log `index` refers to, if there are several groups. */
   readonly logName?: string;
-  /** Set after a redirect, retry or cross-group run, which later reads may have overtaken. */
+  /**
+   * Set if the command was redirected, retried or run across groups. Reads submitted after it may
+   * then have run before it.
+   */
   readonly wasRedirected?: boolean;
 }

@@ -1,5 +1,6 @@
 /**
- * One client connection, independent of its socket: bytes in, bytes out.
+ * Handles one client connection. It consumes and produces bytes, and does not use the socket
+ * itself.
  *
  * Store commands go through the pipeline, which preserves the order of effects and replies.
  * Commands that only concern the connection run as soon as they are parsed, and their replies wait
@@ -14,7 +15,10 @@ import { RequestParser } from './resp.js';
 import type { ReplyWriter } from './respReply.js';
 import type { ClientState, CommandHooks, FrontEnd, RedisSession } from './session.js';
 
-/** After a shorter chunk no more data is waiting, so the event loop will run timers anyway. */
+/**
+ * A received chunk of at least this size makes the server send overdue heartbeats. After a shorter
+ * chunk no more data is waiting, so the event loop will run the timers anyway.
+ */
 const longChunkBytes = 16 * 1024;
 
 /** The socket operations that a connection needs. */
@@ -35,7 +39,7 @@ export interface ConnectionOutput {
 }
 
 export interface RedisConnectionOptions {
-  /** Unique within the front end. */
+  /** The connection's id, which is unique within the front end. */
   readonly id: number;
   /** `host:port` of the remote and of the local end. */
   readonly address: string;
@@ -49,11 +53,14 @@ export class RedisConnection implements RedisSession {
   readonly #parser: RequestParser;
   readonly #pipeline: Pipeline;
   #isPaused = false;
-  /** Parsing is suspended until a pending command completes. */
+  /** Whether parsing is suspended until a pending command completes. */
   #isSuspended = false;
   #isFlushScheduled = false;
   #isInputEnded = false;
-  /** No more requests are read. The connection closes once the pending replies are sent. */
+  /**
+   * Whether the connection has stopped reading requests. It closes once the pending replies are
+   * sent.
+   */
   #isEnding = false;
   #isClosed = false;
 
@@ -113,7 +120,8 @@ export class RedisConnection implements RedisSession {
   }
 
   /**
-   * Graceful shutdown: drops requests not yet sent to the port, and closes after the others reply.
+   * Shuts down gracefully. Drops the requests not yet sent to the port, and closes the connection
+   * once the others have their replies.
    */
   shutDown(): void {
     this.#pipeline.dropUnsubmitted();

@@ -46,7 +46,7 @@ export interface RedisServerOptions {
   readonly port: CommandPort;
   /** Address to listen on. Default 127.0.0.1, because every client has full access. */
   readonly host?: string;
-  /** Default 6379; 0 picks a free port. */
+  /** The TCP port to listen on. Default 6379; 0 picks a free port. */
   readonly tcpPort?: number;
   /** Password that clients must send with AUTH or HELLO. Default: none. */
   readonly password?: string;
@@ -60,7 +60,10 @@ export interface RedisServerOptions {
 }
 
 export interface RedisServer {
-  /** Calls `done` once connections are accepted, or with an error that suggests a remedy. */
+  /**
+   * Starts listening. Calls `done` once connections are accepted, or with an error that suggests a
+   * remedy.
+   */
   listen(done: (error?: Error) => void): void;
   /** The bound TCP port; 0 before listening. */
   readonly tcpPort: number;
@@ -156,7 +159,7 @@ class SocketSet {
   readonly #writer = new ReplyWriter();
   readonly #lingerMs: number;
   readonly #report: (line: string) => void;
-  /** Suppresses repeated notices about the client limit until usage falls below 90%. */
+  /** Whether reaching the client limit has been logged. It is reset when usage falls below 90%. */
   #hasReportedFull = false;
   readonly #closeCallbacks: (() => void)[] = [];
   #connectionsToFlush: RedisConnection[] = [];

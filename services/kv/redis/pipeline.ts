@@ -18,7 +18,7 @@ import { mayHaveLongReply, ReplyWindow } from './replyWindow.js';
 import type { ReplyWriter, RespVersion } from './respReply.js';
 import type { CommandHooks } from './session.js';
 
-/** Maximum number of consecutive reads that follow writes through the log. */
+/** Maximum number of consecutive reads that go through the log because they follow a write. */
 const loggedReadsMax = 16;
 
 export class Pipeline {
@@ -32,7 +32,7 @@ export class Pipeline {
   #inFlightCount = 0;
   /** Whether the requests in flight go through the log: writes, and reads that joined them. */
   #isWriting = false;
-  /** Whether the request in flight must be the only one. */
+  /** Whether the request in flight must complete before any other is submitted. */
   #isExclusive = false;
   /** Number of reads submitted since the last write. */
   #loggedReadCount = 0;
@@ -113,7 +113,8 @@ export class Pipeline {
       this.#bytes -= request.size;
       this.#readOrder.onWritten(request);
       const { next }: PendingRequest = request;
-      // Unlink, so that a node in the old generation does not keep its successors alive.
+      // Unlink the request, so that garbage in V8's old generation does not keep later requests
+      // alive.
       request.next = undefined;
       request = next;
     }
@@ -170,7 +171,8 @@ export class Pipeline {
   }
 
   /**
-   * Submits queued requests until one has to wait. A synchronous port re-enters through `#settle`.
+   * Submits queued requests until one has to wait. If the port completes a request synchronously,
+   * `#settle` re-enters this method.
    */
   #submitQueued(): void {
     if (this.#isSubmitting) return;
@@ -225,8 +227,8 @@ export class Pipeline {
   }
 
   /**
-   * Whether a read saw a state at least as new as earlier reads did. Later reads that saw an older
-   * state are retried.
+   * Returns whether a read saw a state at least as new as earlier reads did. Also retries any later
+   * reads that saw an older state than this one.
    */
   #isInOrder(
     request: PendingRequest,
@@ -258,7 +260,10 @@ export class Pipeline {
     this.#submitQuery(request, query);
   }
 
-  /** The oldest request is exempt from the limit, or the pipeline would deadlock. */
+  /**
+   * Whether the byte limit lets `request` proceed. The oldest request always may, or the pipeline
+   * would deadlock.
+   */
   #hasCapacityFor(request: PendingRequest): boolean {
     return request === this.#head || this.#bytes < this.#bytesMax;
   }
@@ -332,11 +337,11 @@ interface PendingRequest extends SequencedRead {
   /** The query of a read, kept in case it must be retried. */
   query: Uint8Array | undefined;
   reply: Reply | undefined;
-  /** The write may or may not have taken effect, so there will be no reply. */
+  /** Set for a write that may or may not have taken effect. Such a write gets no reply. */
   isOutcomeUnknown: boolean;
   /** Produces the reply of a read that backpressure has deferred. */
   produceReply: (() => void) | undefined;
-  /** Whether it went through the log and may have a long reply. */
+  /** Whether the request went through the log and may have a long reply. */
   mayHaveLongReply: boolean;
   /** Bytes held by the command and its reply. */
   size: number;
@@ -364,7 +369,7 @@ interface SequencedRead {
 
 type ReadOrdering = 'inOrder' | 'older' | 'late';
 
-/** High watermarks of the completed reads from one log. */
+/** The highest positions that the completed reads from one log have reached. */
 interface Watermarks {
   /** The highest sequence number and the highest log index. */
   sequence: number;

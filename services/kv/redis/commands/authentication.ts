@@ -34,7 +34,7 @@ const notAuthenticated = errorReply(
 );
 const unsupportedVersion = errorReply('NOPROTO unsupported protocol version');
 const versionNotAnInteger = errorReply('ERR Protocol version is not an integer or out of range');
-/** Client names must not break the space-separated format of CLIENT LIST. */
+/** The error for a client name that would break the space-separated format of CLIENT LIST. */
 export const badClientName = errorReply(
   'ERR Client names cannot contain spaces, newlines or special characters.',
 );
@@ -107,7 +107,10 @@ function parseHelloOptions(request: Request): HelloOptions | { error: Reply } {
   return options;
 }
 
-/** If no password is configured, the default user may send any. */
+/**
+ * Checks a user name and password. If no password is configured, the default user is accepted with
+ * any password.
+ */
 function areCredentialsValid(session: RedisSession, user: string, password: Uint8Array): boolean {
   if (user !== defaultUser) return false;
   const configured = session.frontEnd.password;

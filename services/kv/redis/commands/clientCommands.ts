@@ -57,7 +57,7 @@ function listFilter(request: Request): { matches: ClientFilter } | { error: Repl
 
 const killClients: CommandHandler = (request, session) => {
   if (request.count === 3) {
-    // The legacy form may kill the caller's own connection.
+    // This is the legacy form, `CLIENT KILL address`. It may kill the caller's own connection.
     const address = argumentText(request, 2);
     const killedCount = kill(session, [(client) => client.address === address], false);
     return session.reply(killedCount === 0 ? errorReply('ERR No such client') : ok);
@@ -114,7 +114,7 @@ function killFilter(
   }
 }
 
-/** Every connection is of type `normal`. */
+/** Parses a filter by client type. Every connection here is of type `normal`. */
 function typeFilter(request: Request, index: number): { matches: ClientFilter } | { error: Reply } {
   const type = keyword(request, index);
   if (clientTypes.includes(type)) return { matches: () => type === 'normal' };
@@ -152,7 +152,7 @@ const echo: CommandHandler = (request, session) =>
 
 /**
  * Records the database that a SELECT asks for, even if the command is then rejected or only queued.
- * Some clients ignore the error, and would use database 0 in place of their own.
+ * Some clients ignore the error, and would otherwise use database 0 without noticing.
  */
 export function recordSelect(request: Request, client: ClientState): void {
   const isZero = request.count === 2 && integerArgument(request, 1) === 0;
@@ -311,7 +311,9 @@ function formatClientLine(client: ClientState, nowMs: number): string {
   return `${fields.map(([name, value]) => `${name}=${value}`).join(' ')}\n`;
 }
 
-/** Sizes in bytes. Fields for per-client buffers that only Redis has are 0. */
+/**
+ * Returns the memory fields of CLIENT LIST, in bytes. Fields for buffers that only Redis has are 0.
+ */
 function memoryFields({
   transaction,
   watchedKeys: watching,

@@ -117,13 +117,13 @@ function infoReply(view: ClusterView): Reply {
 
 interface RedisNode {
   readonly server: SlotProcess;
-  /** The slots of the groups that it leads. */
+  /** The slots of the groups that this process leads. */
   readonly slots: readonly Shards[];
-  /** If it leads no group, the id of the leader that it follows. */
+  /** If this process leads no group, the id of the leader that it follows. */
   readonly master: string | undefined;
 }
 
-/** The group's leader, followed by that process's replicas. */
+/** Returns the node that leads a group, followed by the nodes that are listed as its replicas. */
 function serversOf({ processes }: SlotGroup, nodes: readonly RedisNode[]): readonly RedisNode[] {
   const leader = processes[0]?.id;
   return nodes
@@ -153,7 +153,10 @@ function nodesOf({ groups }: ClusterView): readonly RedisNode[] {
   });
 }
 
-/** `id host:port@bus flags master ping pong epoch link slots`. The bus port is always 0. */
+/**
+ * Formats a line of CLUSTER NODES: `id host:port@bus flags master ping pong epoch link slots`. The
+ * bus port is always 0.
+ */
 function formatNode({ server, slots, master }: RedisNode, view: ClusterView): string {
   const { host, port } = endpointOf(server, view);
   const role = master === undefined ? 'master' : 'slave';
@@ -176,7 +179,7 @@ const countSlots = (ranges: readonly Shards[]) =>
 
 const slotMapOf = (session: RedisSession) => session.frontEnd.port.slots ?? standaloneSlotMap;
 
-/** Fetches the cluster's topology and replies with `format` of it. */
+/** Fetches the cluster's topology, converts it to a reply with `format`, and sends that. */
 function replyWithTopology(session: RedisSession, format: (view: ClusterView) => Reply): void {
   const slotMap = slotMapOf(session);
   const { localAddress: ownAddress } = session.client;
@@ -262,7 +265,7 @@ const failureReports: CommandHandler = (request, session) => {
 
 const unknownNode = (id: string) => errorReply(`ERR Unknown node ${id}`);
 
-/** There is no cluster bus. */
+/** CLUSTER LINKS: the list is always empty, because there is no Redis cluster bus. */
 const links: CommandHandler = (_request, session) => session.reply(emptyArray);
 
 const markClusterAware: CommandHandler = (_request, session) => {
@@ -271,7 +274,7 @@ const markClusterAware: CommandHandler = (_request, session) => {
 };
 
 const staleFlags = 'stale';
-/** Commands that reply asynchronously cannot be deferred to EXEC. */
+/** The flags of commands that reply asynchronously. They cannot be queued inside MULTI. */
 const asyncFlags = 'stale no_multi';
 const connectionFlags = 'loading stale fast';
 

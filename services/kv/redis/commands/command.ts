@@ -15,13 +15,13 @@ export const allArgumentsKeys: KeyPositions = [1, -1, 1];
 export const keysAndValues: KeyPositions = [1, -1, 2];
 
 /**
- * Handles a command by calling one of `reply`, `execute` and `query`, once. It must not retain
- * `request`.
+ * Handles a command. It must make exactly one call to the session's `reply`, `execute` or `query`,
+ * and must not keep a reference to `request`.
  */
 export type CommandHandler = (request: Request, session: RedisSession) => void;
 
 export interface RedisCommand {
-  /** In lower case. A subcommand is prefixed with its container, as in `client|id`. */
+  /** The name in lower case. A subcommand's name starts with its parent's, as in `client|id`. */
   readonly name: string;
   /** Number of arguments, including the name. A negative value gives the minimum. */
   readonly arity: number;
@@ -29,7 +29,7 @@ export interface RedisCommand {
   readonly flags: readonly string[];
   readonly keys: KeyPositions;
   readonly summary: string;
-  /** Undefined if the second argument must name one of `subcommands`. */
+  /** The handler. Undefined if the second argument must name one of `subcommands`. */
   readonly run: CommandHandler | undefined;
   readonly subcommands: readonly RedisCommand[];
 }

@@ -127,7 +127,7 @@ function rejectUnknown(request: Request, session: RedisSession): void {
   const name = argumentText(request, 0);
   const lower = name.toLowerCase();
   if (lower === 'post' || lower === 'host:') {
-    // A browser was tricked into sending an HTTP request. The rest must not be executed.
+    // This is an HTTP request, perhaps from a tricked browser. Execute none of its other lines.
     session.end();
     return;
   }

@@ -83,7 +83,7 @@ function parseExpireConditions(request: Request): { flags: number } | { error: R
   return { flags };
 }
 
-/** TTL, PTTL, EXPIRETIME and PEXPIRETIME. The query carries this server's wall clock. */
+/** Handles TTL, PTTL, EXPIRETIME and PEXPIRETIME. The query includes this server's current time. */
 const ttlHandler =
   (flags: number): CommandHandler =>
   (request, session) => {
@@ -97,7 +97,10 @@ const hasSameKeys = (request: Request) =>
 const renameIfAbsent: CommandHandler = (request, session) =>
   session.execute(commandFromRequest(operation.rename, renameFlag.ifAbsent, request));
 
-/** Renaming a key to itself runs as RENAMENX, which keeps its version, so WATCH sees no change. */
+/**
+ * Handles RENAME. Renaming a key to itself runs as RENAMENX, which leaves the key's version
+ * unchanged, so that WATCH sees no change.
+ */
 const rename: CommandHandler = (request, session) => {
   if (!hasSameKeys(request))
     return session.execute(commandFromRequest(operation.rename, 0, request));

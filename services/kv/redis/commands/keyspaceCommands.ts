@@ -24,7 +24,10 @@ import { rangeArguments } from '../../store/slotRanges.js';
 import type { RedisSession } from '../session.js';
 import { type CommandHandler, command, noKeys, type RedisCommand } from './command.js';
 
-/** Redis accepts 64-bit cursors. Those returned here are key hashes, which are smaller. */
+/**
+ * The largest valid cursor. Redis accepts 64 bits, although the cursors that this server returns
+ * are key hashes, which are smaller.
+ */
 const cursorMax = 2n ** 64n - 1n;
 const countDefault = 10;
 
@@ -40,7 +43,7 @@ const scan: CommandHandler = (request, session) => {
   const options = parseScanOptions(request);
   if ('error' in options) return session.reply(options.error);
   const { pattern, count, isString } = options;
-  // An oversized cursor is past every key, and no key has a type other than string.
+  // Nothing can match if the cursor is beyond every key hash, or if the type is not string.
   if (BigInt(cursor) > BigInt(Number.MAX_SAFE_INTEGER) || !isString) {
     return session.reply(emptyScanReply);
   }
@@ -112,8 +115,9 @@ const clear: CommandHandler = (request, session) => {
 };
 
 /**
- * A cluster-aware client queries every process and merges the results, so each process covers only
- * the slots that it leads. Undefined means all slots.
+ * Returns the slots that a keyspace command covers, or undefined for all slots. A cluster-aware
+ * client queries every process and merges the results, so for such a client a process covers only
+ * the slots that it leads.
  */
 function ownSlots({ client, frontEnd }: RedisSession): readonly Shards[] | undefined {
   return client.isClusterAware ? frontEnd.port.slots?.ownSlots() : undefined;

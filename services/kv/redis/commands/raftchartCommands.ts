@@ -109,7 +109,7 @@ function serverNamedAt(
   return servers.get(group) ?? reject(errorReply(message));
 }
 
-/** Serializes undefined as null, so that every field is present. */
+/** Serializes a value as JSON. Undefined becomes null, so that every field is present. */
 function toJson(value: object): string {
   return JSON.stringify(value, (_name, inner: unknown) => inner ?? null);
 }

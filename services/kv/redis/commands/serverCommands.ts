@@ -132,7 +132,7 @@ const time: CommandHandler = (_request, session) => {
   session.reply(array([bulkText(String(Math.floor(ms / 1000))), bulkText(String(microseconds))]));
 };
 
-/** ROLE: always a master without replicas. */
+/** ROLE: always reports a master without replicas. */
 const role: CommandHandler = (_request, session) =>
   session.reply(array([bulkText('master'), integer(0), emptyArray]));
 
@@ -162,7 +162,7 @@ const configResetStatistics: CommandHandler = (_request, session) => {
   session.reply(ok);
 };
 
-/** FUNCTION FLUSH: there are no functions. */
+/** FUNCTION FLUSH: does nothing, because this server stores no functions. */
 const flushFunctions: CommandHandler = (request, session) => {
   const isValidMode = request.count === 2 || ['sync', 'async'].includes(keyword(request, 2));
   session.reply(request.count > 3 || !isValidMode ? syntaxError : ok);

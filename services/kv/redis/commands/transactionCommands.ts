@@ -58,8 +58,8 @@ export function tryQueue(
 }
 
 /**
- * A store command's handler runs now, against a session that only records the encoded command. Any
- * other handler is deferred until EXEC.
+ * Adds a command to the open transaction. A store command's handler runs now, against a session
+ * that only records the encoded command. Any other handler is deferred until EXEC.
  */
 function queue(
   transaction: QueuedTransaction,
@@ -139,7 +139,10 @@ const exec: CommandHandler = (_request, session) => {
   });
 };
 
-/** Runs a transaction of local commands. The reply uses the settings from before EXEC. */
+/**
+ * Runs a transaction that has no store commands. Its reply uses the RESP version and reply mode
+ * that applied before EXEC.
+ */
 function execLocally(transaction: QueuedTransaction, session: RedisSession): void {
   const { client } = session;
   const { protocol, isSilent } = client;
