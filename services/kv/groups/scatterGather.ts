@@ -180,7 +180,7 @@ export class ScatterGather {
 const allSlots = Array.from({ length: slotCount }, (_, slot) => slot);
 
 /**
- * The outcome of a write that succeeded in only some groups. It must not be an error reply, because
+ * The outcome of a write that may have partly succeeded. It must not be an error reply, because
  * that would promise that the write had no effect.
  */
 const partialOutcome: PortOutcome = {
