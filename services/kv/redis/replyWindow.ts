@@ -1,7 +1,7 @@
 /**
- * Flow control for commands whose replies may be long. The window is the number of such commands
- * that a connection may have in flight. It starts at 1 and doubles with each reply, but never
- * exceeds the number of replies of the latest size that fit in the buffer.
+ * Limits how many commands with possibly long replies a connection may have in flight. This limit,
+ * the window, starts at 1 and doubles with each reply. It never exceeds the number of replies that
+ * fit in the buffer, assuming that each is as long as the latest one.
  */
 import { operation, setFlag } from '../store/kvCommand.js';
 

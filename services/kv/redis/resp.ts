@@ -32,7 +32,7 @@ export class RequestParser implements Request {
   ends: number[] = [];
   /** Text of the error reply after a protocol error. */
   protocolError: string | undefined = undefined;
-  /** Unauthenticated clients may send only small requests. */
+  /** Whether the client has authenticated. Until it has, it may send only small requests. */
   isAuthenticated = true;
 
   readonly #limits: ParserLimits;
@@ -97,7 +97,10 @@ export class RequestParser implements Request {
     return false;
   }
 
-  /** Returns false if the line is incomplete or invalid. An empty array is skipped. */
+  /**
+   * Reads the array header that starts a request. Returns false if the line is incomplete or
+   * invalid. An empty array is skipped.
+   */
   #readArrayHeader(): boolean {
     const count = this.#readNumber('too big mbulk count string');
     if (count === undefined) return false;
@@ -149,7 +152,8 @@ export class RequestParser implements Request {
 
   /**
    * Reads the line at `#offset` as a type byte and a number. Returns NaN if the number is invalid,
-   * and undefined if the line is incomplete or too long; the latter fails with `tooLongMessage`.
+   * and undefined if the line is incomplete or too long. A line that is too long also causes a
+   * protocol error with `tooLongMessage`.
    */
   #readNumber(tooLongMessage: string): number | undefined {
     const { bytes, end } = this.#incoming;
@@ -169,7 +173,7 @@ export class RequestParser implements Request {
     return this.#readNumberSlowly(tooLongMessage);
   }
 
-  /** Slow path for a line that is incomplete, negative or invalid. */
+  /** The slow path of `#readNumber`, for an incomplete line or a negative or invalid number. */
   #readNumberSlowly(tooLongMessage: string): number | undefined {
     const lineEnd = this.#findInLine(carriageReturn, tooLongMessage);
     if (lineEnd === undefined || lineEnd + 1 >= this.#incoming.end) return undefined;
@@ -294,7 +298,7 @@ function unquote(
   return undefined;
 }
 
-/** ASCII whitespace or NUL, which also ends a word. */
+/** Whether a byte ends a word: ASCII whitespace and NUL do. */
 function isSpace(byte: number): boolean {
   return byte === space || (byte >= 0x09 && byte <= 0x0d) || byte === 0;
 }

@@ -21,7 +21,7 @@ const lineFeed = 0x0a;
 const asciiZero = 0x30;
 const minusOne = [0x2d, 0x31] as const;
 const textPrefix = [0x74, 0x78, 0x74, 0x3a] as const; // txt:
-/** Maximum nesting depth. No reply of this release is deeper. */
+/** Maximum nesting depth of a reply. This release produces no deeper replies. */
 const depthMax = 8;
 
 export class ReplyWriter {
@@ -29,7 +29,7 @@ export class ReplyWriter {
   /** The range of the slab that has been written but not yet taken. */
   #start = 0;
   #offset = 0;
-  /** Completed buffers before that range, also not yet taken. */
+  /** Completed buffers that precede the slab's current range and have not been taken yet. */
   #buffers: Uint8Array[] = [];
   #bufferedBytes = 0;
 

@@ -16,7 +16,7 @@ export const redisVersion = '7.4.0';
 export interface CommandHooks {
   /** Called just before the command is submitted. For a write, all earlier reads have completed. */
   readonly beforeSubmit?: () => void;
-  /** Maps the cluster's reply, or the error in its place, to the client's reply. */
+  /** Converts the cluster's reply, or an error reply if there was none, into the client's reply. */
   readonly transformReply: (reply: Reply) => Reply;
 }
 
@@ -42,7 +42,7 @@ export interface ClientState {
   /** `host:port` of the remote and of the local end. */
   readonly address: string;
   readonly localAddress: string;
-  /** Wall-clock times of the connect and of the latest input, in ms. */
+  /** When the client connected and when it last sent input, in wall-clock ms. */
   readonly connectedMs: number;
   lastActiveMs: number;
   name: string;
@@ -50,7 +50,10 @@ export interface ClientState {
   libraryVersion: string;
   protocol: RespVersion;
   isAuthenticated: boolean;
-  /** Whether the latest SELECT did not name database 0. Data commands are then rejected. */
+  /**
+   * Whether the latest SELECT named something other than database 0. If so, data commands are
+   * rejected.
+   */
   wantsOtherDatabase: boolean;
   /** CLIENT REPLY mode. `skip` suppresses only the next command's reply. */
   replyMode: 'on' | 'off' | 'skip';
@@ -81,7 +84,7 @@ export interface FrontEnd {
   readonly settings: ConfigSettings;
   readonly clients: ReadonlyMap<number, ClientState>;
   readonly tcpPort: number;
-  /** Wall-clock time of the start, in ms. */
+  /** When the front end started, in wall-clock ms. */
   readonly startedMs: number;
   /** Memory use of the process: heap plus external memory, and resident set size. */
   memory(): { readonly usedBytes: number; readonly residentBytes: number };

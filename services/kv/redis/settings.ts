@@ -1,6 +1,6 @@
 /**
- * The values of CONFIG GET and CONFIG SET. They are local to this front end, are not persisted, and
- * have no effect: tools only expect to read back what they set.
+ * Stores the settings for CONFIG GET and CONFIG SET. They are local to this front end, are not
+ * persisted, and have no effect. They exist because tools expect to read back what they set.
  */
 import { globMatch } from '../protocol/globMatch.js';
 

@@ -17,7 +17,8 @@ export interface SlotMap {
    */
   groups(done: (groups: readonly SlotGroup[]) => void): void;
   /**
-   * The slots that this process leads. Undefined with a single group, where any process serves all.
+   * Returns the slots that this process leads. Returns undefined if the cluster is a single group,
+   * because any process then serves all slots.
    */
   ownSlots(): readonly Shards[] | undefined;
   /**
@@ -39,7 +40,10 @@ export interface SlotGroup {
 
 /** A process, as shown to clients. */
 export interface SlotProcess {
-  /** 40 hexadecimal digits. The same on every process and across restarts. */
+  /**
+   * The process's id: 40 hexadecimal digits. All processes report the same id for it, and the id
+   * survives restarts.
+   */
   readonly id: string;
   /**
    * `host:port` of its Redis front end. Undefined means the address that the client connected to.

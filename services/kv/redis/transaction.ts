@@ -28,7 +28,7 @@ const deferredOverheadBytes = 250;
 export class QueuedTransaction {
   /** Set once a command has been rejected. EXEC will fail, and nothing more is queued. */
   isAborted = false;
-  /** Whether a queued command may grow the data. */
+  /** Whether a queued command may increase the size of the stored data. */
   mayGrow = false;
   /** Whether the latest queued SELECT names database 0. */
   selectsDatabaseZero = false;
@@ -37,7 +37,10 @@ export class QueuedTransaction {
   #encoder = new TransactionEncoder();
   #deferred: DeferredCommand[] = [];
   #deferredBytes = 0;
-  /** The transforms of store commands that have one, by position. */
+  /**
+   * The functions that convert store replies to client replies, by the command's position in the
+   * transaction. Not every command has one.
+   */
   #transforms: Map<number, ReplyTransform> | undefined;
 
   /** Memory held by the queued commands, in bytes. */
@@ -84,8 +87,9 @@ export class QueuedTransaction {
 
   /**
    * Builds the reply to EXEC. `storeReply` is an array, an error, or null if a watched key changed.
-   * For an array, runs the deferred commands and merges their replies in. The array is written in
-   * `version`, and each element in the client's protocol version at that point.
+   * If it is an array, runs the deferred commands and inserts their replies. The array is written
+   * in protocol `version`. Each element uses the protocol that the client has after that command,
+   * because a deferred HELLO may change it.
    */
   buildReply(storeReply: Reply, version: RespVersion, client: { protocol: RespVersion }): Reply {
     if (storeReply[0] !== replyType.array) return storeReply;
@@ -105,13 +109,16 @@ export class QueuedTransaction {
   }
 }
 
-/** Matches no real version, so a key whose version is unknown counts as changed. */
+/**
+ * Stands in for a key version that is not known. It equals no real version, so the key counts as
+ * changed.
+ */
 const unknownVersion = Number.MAX_SAFE_INTEGER;
 
 /** The keys that a client watches. */
 export class WatchedKeys {
   readonly #keys = new Map<string, WatchedKey>();
-  /** Encoded size of the keys in a transaction, in bytes. */
+  /** The number of bytes that the watched keys add to an encoded transaction. */
   length = 0;
 
   get count(): number {
@@ -128,8 +135,8 @@ export class WatchedKeys {
   }
 
   /**
-   * Starts watching the keys of a request. Returns a callback for the reply with their versions. A
-   * key that is already watched keeps its first version.
+   * Starts watching the keys of a request. Returns a callback, which must receive the store's reply
+   * with the versions of those keys. A key that is already watched keeps its first version.
    */
   add(request: Request): (versions: Reply) => void {
     const added: (WatchedKey | undefined)[] = [];

@@ -21,11 +21,17 @@ export type GroupStateMachine = StateMachine<Uint8Array, Reply, Uint8Array, Repl
 export interface CreationTrackingOptions {
   readonly group: string;
   readonly store: Pick<KvStateMachine, 'needsCreationTracking'>;
-  /** Appends an entry and returns true, or rejects it. Calls `onSettled` for an appended entry. */
+  /**
+   * Appends an entry to the log and returns true, or returns false if the entry is rejected. Calls
+   * `onSettled` only for an appended entry.
+   */
   readonly propose: (entry: ProposedEntry, onSettled: () => void) => boolean;
 }
 
-/** Wraps the state machine of a group, which contains `store`. */
+/**
+ * Wraps a group's state machine, which contains `store`, so that the first WATCH of a missing key
+ * turns on creation tracking.
+ */
 export function withCreationTracking<M extends GroupStateMachine>(
   stateMachine: M,
   { group, store, propose }: CreationTrackingOptions,

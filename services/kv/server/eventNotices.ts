@@ -34,8 +34,8 @@ export class EventNotices {
   }
 
   /**
-   * Tracks this server's candidacy. It is lost when another election starts or another leader
-   * becomes known.
+   * Tracks whether this server wins its election. It has lost once another election starts or
+   * another leader becomes known.
    */
   #trackElection(event: RaftEvent): void {
     if (event.type === 'electionWon') this.#candidateTerm = undefined;

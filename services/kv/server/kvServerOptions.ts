@@ -3,7 +3,10 @@ import type { TlsSource } from '../../../actors/transport/tcp/nodeTls.js';
 import type { ServerId } from '../../../machines/entry.js';
 import type { Settings } from '../../../machines/settings.js';
 
-/** The server of one group. A group is a Raft cluster that holds some or all of the keys. */
+/**
+ * The options of this process's server in one group. A group is a Raft cluster that holds some or
+ * all of the keys.
+ */
 export interface KvGroupOptions {
   /** Name of the cluster; `main/2` is the second group of the sharded cluster `main`. */
   readonly cluster: string;
@@ -39,8 +42,8 @@ export interface KvServerOptions extends KvGroupOptions {
   /** Accepts Redis clients from other machines without a `password`. Default false. */
   readonly noPasswordBeyondLoopback?: boolean | undefined;
   /**
-   * TLS certificates for traffic between servers and native clients. Default: none, which allows
-   * only plain text on this machine.
+   * TLS certificates for the connections of other servers and of native clients. Default: none, in
+   * which case connections are unencrypted and limited to this machine.
    */
   readonly tls?: TlsSource | undefined;
   /** The token that native clients without a certificate must present. Default: none. */
@@ -49,8 +52,8 @@ export interface KvServerOptions extends KvGroupOptions {
   readonly plainTextBeyondLoopback?: boolean | undefined;
   /**
    * `maxmemory`: the memory limit for the data, in bytes. Above it, writes that may grow the data
-   * are rejected. 0 means no limit. Default: a third of the container's or machine's memory beyond
-   * 256 MiB.
+   * are rejected. 0 means no limit. Default: a third of what remains of the container's or
+   * machine's memory after subtracting 256 MiB.
    */
   readonly dataBytesMax?: number | undefined;
   /** How long `stop` waits for Redis clients to read their replies, in ms. Default 5,000. */

@@ -22,14 +22,14 @@ import type { DataMemory } from '../redis/commandPort.js';
 import { CommandReader, encodeCommand, reservedOpcodes } from '../store/kvCommand.js';
 
 const pollIntervalMs = 1_000;
-/** How long the leader remembers a report of being full, in ms. */
+/** How long the leader remembers that a server reported being full, in ms. */
 const fullReportTtlMs = 5_000;
 /** A full server logs that it is full again only after it has freed this fraction of the limit. */
 const logHysteresis = 0.1;
 
 export interface MemoryLimitOptions {
   readonly id: ServerId;
-  /** 0 means no limit. */
+  /** The memory limit for the data, in bytes. 0 means no limit. */
   readonly maxBytes: number;
   /** Returns the memory used by the data. */
   readonly usedBytes: () => number;
@@ -139,7 +139,7 @@ export function encodeFullServersQuery(id: ServerId, isFull: boolean): Uint8Arra
   return encodeCommand(reservedOpcodes.fullServers, Number(isFull), encoder.encode(id));
 }
 
-/** Decodes the reply to that query. */
+/** Decodes the reply to the query from `encodeFullServersQuery`. */
 export function decodeFullServers(reply: Reply): readonly ServerId[] {
   if (reply[0] !== replyType.bulk || reply.length === 1) return [];
   return decoder.decode(reply.subarray(1)).split(',');

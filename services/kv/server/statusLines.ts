@@ -1,7 +1,7 @@
 /** Formats a Raft server's status as fields of INFO, for operators and monitoring. */
 import type { FollowerStatus, Status } from '../../../actors/observing/status.js';
 
-/** Returns the fields in display order. A leader has one more for each follower. */
+/** Returns the INFO fields in display order. A leader has an extra field for each follower. */
 export function statusLines(status: Status): Record<string, string | number> {
   const followers = Object.entries(status.followers).map(
     ([id, follower]) => [`follower_${id}`, followerLine(follower)] as const,

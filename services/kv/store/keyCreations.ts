@@ -20,7 +20,10 @@ import type { ByteSpan } from './record.js';
 const keyCellCount = 2 ** 18;
 const cellsPerKey = 3;
 
-/** The number of cells: those of the keys, followed by one for each slot. */
+/**
+ * The total number of cells in the filter. The cells for keys come first, followed by one cell for
+ * each slot.
+ */
 export const creationCellCount = keyCellCount + slotCount;
 
 export class KeyCreations {
@@ -48,7 +51,10 @@ export class KeyCreations {
     for (let probe = 0; probe < cellsPerKey; probe++) this.cells[cellOf(hash, probe)] = this.time;
   }
 
-  /** Counts all keys of these slots as created, because another group may create them unseen. */
+  /**
+   * Treats all keys of these slots as just created, because another group may create them without
+   * this group noticing.
+   */
   recordSlots({ first, last }: Shards): void {
     this.cells.fill(++this.time, keyCellCount + first, keyCellCount + last + 1);
   }
@@ -70,7 +76,10 @@ export class KeyCreations {
   }
 }
 
-/** FNV-1a. `keyHash` would not do: it has only 16 bits for keys that share a hash tag. */
+/**
+ * Hashes a key with FNV-1a. `keyHash` is unsuitable here, because only 16 of its bits differ
+ * between keys that share a hash tag.
+ */
 function hashOf({ bytes, start, end }: ByteSpan): number {
   let hash = 0x811c9dc5;
   for (let offset = start; offset < end; offset++)
@@ -78,7 +87,10 @@ function hashOf({ bytes, start, end }: ByteSpan): number {
   return hash;
 }
 
-/** Derives an independent cell for each probe, with the finalizer of MurmurHash3. */
+/**
+ * Returns the cell for a key's hash and a probe number. The finalizer of MurmurHash3 makes the
+ * probes independent of each other.
+ */
 function cellOf(hash: number, probe: number): number {
   let mixed = hash ^ Math.imul(probe, 0x9e3779b9);
   mixed = Math.imul(mixed ^ (mixed >>> 16), 0x85ebca6b);

@@ -17,7 +17,10 @@ import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.
 import { emptyRegions, Region, regionCount, regionFirstHash, regionOf } from './region.js';
 
 export class Keyspace {
-  /** Undefined until the operation `trackCreations` has been applied. */
+  /**
+   * The record of when keys were created, which WATCH needs. Undefined until the operation
+   * `trackCreations` has been applied.
+   */
   creations: KeyCreations | undefined;
   #regions = emptyRegions();
   #expiringLeaves = new ExpiringLeaves();
@@ -26,11 +29,14 @@ export class Keyspace {
   #size = 0;
   #expiringCount = 0;
   #leafBytes = 0;
-  /** Memory that only frozen views retain. Counted while a view is being read. */
+  /**
+   * The bytes that only frozen views still retain. They are counted only while a view is being
+   * read.
+   */
   #viewBytes = 0;
   #readerCount = 0;
 
-  /** Log time, ms. */
+  /** The current log time, in ms. */
   get now(): number {
     return this.#now;
   }
@@ -46,8 +52,9 @@ export class Keyspace {
   }
 
   /**
-   * Memory used by keys and values, in bytes. Includes spare capacity, and replaced data that a
-   * view being read still retains. It is an upper bound, because a value may be shared with a view.
+   * Memory used by keys and values, in bytes. Includes spare capacity, and replaced data that is
+   * kept alive because a frozen view is being read. It is an upper bound, because a value may be
+   * shared with a view.
    */
   get heldBytes(): number {
     return this.#leafBytes + this.#viewBytes;
@@ -84,7 +91,10 @@ export class Keyspace {
     this.#addToTotalsAndSplit(region, leafIndex, leaf);
   }
 
-  /** Inserts migrated records. Sorted runs are copied into each leaf in bulk. */
+  /**
+   * Inserts records that migrated from another group. Consecutive records that are already sorted
+   * are copied into a leaf in bulk.
+   */
   putRecords(records: MigratedRecords): void {
     for (let from = 0; from < records.size; ) {
       const hash = records.hashAt(from);
@@ -205,7 +215,7 @@ export class Keyspace {
     return { now: this.#now, size: this.#size, regions: this.#regions.slice(), creations };
   }
 
-  /** Registers a reader of a frozen view until `endReading`, for memory accounting. */
+  /** Notes that a frozen view is being read, so that its memory is counted until `endReading`. */
   beginReading(): void {
     this.#readerCount++;
   }
@@ -310,11 +320,11 @@ const hashOf = (key: ByteSpan) => keyHash(key.bytes, key.start, key.end);
 
 /** An immutable point-in-time view of a keyspace, from which snapshots are written. */
 export interface FrozenKeyspace {
-  /** Log time, ms. */
+  /** The log time at which the view was taken, in ms. */
   readonly now: number;
   /** Number of keys. */
   readonly size: number;
-  /** In hash order. Empty regions are undefined. */
+  /** The regions, in hash order. Empty regions are undefined. */
   readonly regions: readonly (Region | undefined)[];
   readonly creations: KeyCreations | undefined;
 }

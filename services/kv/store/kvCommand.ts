@@ -61,7 +61,10 @@ export const operation = {
 
 export const firstQueryOpcode = 128;
 
-/** Opcodes that share the first byte with `operation`, but are handled outside the store. */
+/**
+ * Opcodes of commands that are handled outside the store. They occupy the same first byte as those
+ * in `operation`, so the two sets must not overlap.
+ */
 export const reservedOpcodes = {
   /** Shard control commands. `services/shards` encodes them with this opcode. */
   shardControl: 120,
@@ -70,8 +73,8 @@ export const reservedOpcodes = {
   /** The query that validates a cross-group read. */
   readValidation: 122,
   /**
-   * The query for the servers over their memory limit; see `MemoryLimit`. Its argument is the
-   * sender's id, and flag 1 means that the sender is full.
+   * The query that asks which servers are over their memory limit; see `MemoryLimit`. Its argument
+   * is the sender's id, and flag 1 means that the sender is full.
    */
   fullServers: 160,
   /** The query for a group's shard status. */
@@ -83,9 +86,12 @@ export function isNewerCommand(command: Uint8Array): boolean {
   return command[0]! > operation.clear && command[0]! < firstQueryOpcode;
 }
 
-/** Longer queries name many keys, whose values every server would collect needlessly. */
+/**
+ * The maximum size of a query that goes through the log, in bytes. A longer query names many keys,
+ * whose values every server would collect needlessly.
+ */
 const loggedQueryBytesMax = 256;
-/** The highest COUNT of a logged SCAN. Every server examines that many keys. */
+/** The highest COUNT of a SCAN that goes through the log. Every server examines that many keys. */
 const loggedScanCountMax = 1000;
 
 /**
@@ -102,7 +108,7 @@ export function mayBeLogged(query: Uint8Array, hasOneLog: boolean): boolean {
     // EXEC cannot be submitted before it has the result of WATCH.
     case operation.versions:
       return false;
-    // The logs of several groups would not order these with the writes.
+    // With several groups, no single log could order these queries relative to all writes.
     case operation.count:
     case operation.countSlots:
     case operation.randomKey:
@@ -169,7 +175,7 @@ export const expiryFlag = {
 
 export const commandHeaderBytes = 2;
 
-/** Arguments longer than this may be encoded in place instead of being copied. */
+/** An argument longer than this may stay in the request's buffer instead of being copied. */
 const inPlaceBytesMin = 64 * 1024;
 
 /**
@@ -295,7 +301,10 @@ export class CommandReader extends FieldReader {
 const slabBytes = 32 * 1024;
 /** V8 allocates arrays up to this size on its heap, which is faster than using the slab. */
 const onHeapBytes = 64;
-/** Above this size, the cost of an allocation is negligible next to that of the copy. */
+/**
+ * Buffers above this size are not taken from the slab, because allocating them costs little
+ * compared with copying data into them.
+ */
 const slabAllocationBytesMax = 4 * 1024;
 
 let slab = new Uint8Array(0);

@@ -23,7 +23,10 @@ const frameHeaderBytes = 4;
 const magic = [0x4b, 0x56] as const; // KV
 const plainFormat = 1;
 const creationsFormat = 2;
-/** A varint has at most 8 bytes, so a frame of cells fits in a slice. */
+/**
+ * The number of creation cells in one frame. A varint has at most 8 bytes, so such a frame fits in
+ * a slice.
+ */
 const cellsPerFrame = 4096;
 
 /**
@@ -79,7 +82,7 @@ function putHeader(target: Uint8Array, { now, size, creations }: FrozenKeyspace)
     creations === undefined
       ? [plainFormat, now, size]
       : [creationsFormat, now, size, creations.firstVersion, creations.time];
-  // A number below 128 is its own varint.
+  // Numbers below 128 encode as themselves, so the magic bytes can be written as varints.
   return putFrame(target, 0, [...magic, ...numbers]);
 }
 
@@ -111,9 +114,12 @@ export class KvSnapshotReader implements IncrementalRestore {
   #offset = 0;
   /** Expected number of keys. Undefined until the header has been read. */
   #expectedKeyCount: number | undefined;
-  /** Attached to the keyspace last, because restoring a record does not create its key. */
+  /**
+   * The restored record of key creations. It is attached to the keyspace last, so that restoring a
+   * key does not count as creating it.
+   */
   #creations: KeyCreations | undefined;
-  /** Number of cells of the key creations that are still to be read. */
+  /** How many cells of `#creations` are still to be read. */
   #missingCellCount = 0;
   #error: Error | undefined;
 

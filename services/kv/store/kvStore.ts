@@ -96,8 +96,8 @@ export function shardableKvStateMachine(
 }
 
 /**
- * The entry at `index` writes version `versionBase + index`. For `onExpired`, see
- * `Keyspace.advance`.
+ * Creates the state machine over `keyspace`. Keys written by the log entry at `index` get the
+ * version `versionBase + index`. For `onExpired`, see `Keyspace.advance`.
  */
 function createStateMachine(
   keyspace: Keyspace,

@@ -18,13 +18,16 @@ import { RecordLog } from './recordLog.js';
 const keysMax = 512;
 const bytesMax = 64 * 1024;
 
-/** Sorts before every other key with the same hash. */
+/** The empty key, which sorts before every other key with the same hash. */
 const emptyKey: ByteSpan = { bytes: new Uint8Array(0), start: 0, end: 0 };
 
 export class Leaf implements Expiring {
   /** Index of the region that contains this leaf. */
   readonly regionIndex: number;
-  /** The only generation in which this leaf may be modified. Frozen views share it afterwards. */
+  /**
+   * The keyspace generation that may modify this leaf. In later generations, frozen views share the
+   * leaf, so it must be copied first.
+   */
   readonly generation: number;
   /** Priority in the expiry queue, maintained by `ExpiringLeaves`; `noExpiry` if not queued. */
   expiresAt = noExpiry;

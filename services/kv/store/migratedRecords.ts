@@ -51,9 +51,9 @@ export class MigratedRecords {
   }
 
   /**
-   * Rewrites the record at `offset` of the chunk, and returns the offset of the next one. `#bytes`
-   * holds a copy of the chunk at offset `shift`, so the record is copied within that one buffer.
-   * Copying from the chunk with `set` would need a new view for each part.
+   * Converts the chunk's record at `offset` to leaf layout, and returns the offset of the next one.
+   * `#bytes` holds a copy of the chunk at offset `shift`, so the record is copied within that one
+   * buffer. Copying from the chunk with `set` would need a new view for each part.
    */
   #rewriteRecord(
     chunk: Uint8Array,
@@ -95,9 +95,9 @@ export class MigratedRecords {
   }
 
   /**
-   * Returns the end index of the records, starting at `from`, that can be copied in bulk. They end
-   * at a record that does not fit, is not in strictly ascending hash order, or may need out-of-line
-   * storage.
+   * Finds the records from index `from` on that can be copied in bulk, and returns their end index.
+   * Stops at a record that does not fit, is not in strictly ascending hash order, or may need
+   * out-of-line storage.
    */
   endOfRun(from: number, { end, keys, bytes }: LeafCapacity): number {
     const hashes = this.#hashes;

@@ -35,8 +35,8 @@ export interface ByteSpan {
 /** A value to be stored. */
 export interface Value extends ByteSpan {
   /**
-   * Whether the value has its own buffer, which the store may retain. If so, `start` is 1, the type
-   * byte precedes it, and the bytes before `end` never change. APPEND uses the capacity after
+   * Whether the value has its own buffer, which the store may retain. If so, byte 0 is the type
+   * byte, `start` is 1, and the bytes before `end` never change. APPEND uses the capacity after
    * `end`.
    */
   readonly isOutOfLine?: boolean;
@@ -100,7 +100,7 @@ export class StoredValue implements Value {
   readonly isOutOfLine: boolean;
   /** Index of the entry that last wrote the key. */
   readonly version: number;
-  /** Log time in ms, or `noExpiry`. */
+  /** The expiry time, in ms of log time, or `noExpiry`. */
   readonly expiresAt: number;
   readonly borrowed: BorrowedValue | undefined;
 
@@ -164,7 +164,7 @@ export class RecordReader extends FieldReader {
   keyStart = 0;
   keyEnd = 0;
   version = 0;
-  /** Log time in ms, or `noExpiry`. */
+  /** The expiry time, in ms of log time, or `noExpiry`. */
   expiresAt = noExpiry;
 
   /**

@@ -42,7 +42,10 @@ export class RecordLog {
   #outOfLineBytes = 0;
   /** Highest version of any record. */
   #versionMax = 0;
-  /** Whether a frozen leaf shares the buffer. It shares the values up to `#sharedVersion`. */
+  /**
+   * Whether a frozen leaf shares this log's buffer. That leaf also shares the out-of-line values
+   * whose version is at most `#sharedVersion`.
+   */
   #isShared = false;
   #sharedVersion = -1;
   #releasedBytes = 0;
@@ -52,7 +55,7 @@ export class RecordLog {
     return this.#usedBytes - this.#deadBytes;
   }
 
-  /** `liveBytes` plus the out-of-line values. */
+  /** The size of the live records including their out-of-line values, in bytes. */
   get contentBytes(): number {
     return this.liveBytes + this.#outOfLineBytes;
   }
@@ -86,7 +89,10 @@ export class RecordLog {
     return offset;
   }
 
-  /** Like `append`, for encoded records of one version that have no out-of-line values. */
+  /**
+   * Like `append`, but for several records that are already encoded. They must all have the same
+   * version and no out-of-line values.
+   */
   appendAll(keys: LeafKeys, records: Uint8Array, version: number): number {
     this.#reserve(keys, records.length);
     const offset = this.#usedBytes;

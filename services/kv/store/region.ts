@@ -15,7 +15,10 @@ export const regionFirstHash = (regionIndex: number) => regionIndex * hashesPerR
 export const emptyRegions = () => Array.from<Region | undefined>({ length: regionCount });
 
 export class Region {
-  /** The only generation in which this region may be modified. Frozen views share it afterwards. */
+  /**
+   * The keyspace generation that may modify this region. In later generations, frozen views share
+   * the region, so it must be copied first.
+   */
   readonly generation: number;
   readonly #leaves: Leaf[];
   /** The lowest hash of each leaf, stored contiguously so that a search is cache-friendly. */
@@ -27,7 +30,7 @@ export class Region {
     this.#firstHashes = firstHashes;
   }
 
-  /** No leaf is empty, except the first leaf of a new region. */
+  /** The leaves, in hash order. None is empty, except the first leaf of a new region. */
   get leaves(): readonly Leaf[] {
     return this.#leaves;
   }
@@ -58,7 +61,7 @@ export class Region {
     this.#leaves[index] = leaf;
   }
 
-  /** Inserts the upper half that was split from the leaf at `index`. */
+  /** Inserts the leaf `upper`, which was split off from the leaf at `index`, right after it. */
   insertAfter(index: number, upper: Leaf): void {
     this.#leaves.splice(index + 1, 0, upper);
     this.#firstHashes.splice(index + 1, 0, upper.firstHash);

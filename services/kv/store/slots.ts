@@ -50,7 +50,10 @@ const argumentsBeforeRanges = new Map<number, number>([
   [operation.randomKey, 1],
 ]);
 
-/** All other operations have one key, their first argument, and take the fast path. */
+/**
+ * The opcodes whose slots need special handling. All other operations have one key, their first
+ * argument, and take the fast path.
+ */
 const multiKeyOpcodes = new Set<number>([
   operation.count,
   operation.trackCreations,
@@ -220,8 +223,8 @@ export function exportSlots(
 }
 
 /**
- * Returns the last slot of the longest prefix of `slots` that holds about `bytesMax` bytes. The
- * prefix has at least one slot.
+ * Returns the last slot of the longest prefix of `slots` whose data fits in about `bytesMax` bytes.
+ * The prefix has at least one slot.
  */
 export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): number {
   const { begin, end } = hashRangeOf(slots);

@@ -23,7 +23,7 @@ const emptyBuffer: Uint8Array = new Uint8Array(0);
 /** A key under WATCH, with its version at that time. */
 export interface WatchedKey {
   readonly key: Uint8Array;
-  /** The result of the operation `versions`. */
+  /** The key's version, as returned by the operation `versions`. */
   version: number;
 }
 
@@ -52,7 +52,10 @@ export class TransactionEncoder {
     this.#length = putField(this.#bytes, this.#length, command);
   }
 
-  /** Returns the complete command. `setVersions` rewrites its versions from `watched`. */
+  /**
+   * Returns the complete command, and a function `setVersions` that updates the versions in the
+   * command to those that `watched` holds by then.
+   */
   encode(watched: readonly WatchedKey[]): { command: Uint8Array; setVersions: () => void } {
     let size = headerBytes + varintSize(watched.length) + this.#length;
     for (const { key } of watched) size += watchedBytes(key);

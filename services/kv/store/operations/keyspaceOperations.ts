@@ -18,7 +18,10 @@ import { countKeysIn, hashRangeOf, keyAtRank, readRanges } from '../slotRanges.j
 import { dropSlots } from '../slots.js';
 import { type KvOperation, readArgument, replyBytesMax, versionsPerGroup } from './operation.js';
 
-/** Maximum number of keys that one SCAN examines, whatever its COUNT, so others are not starved. */
+/**
+ * Maximum number of keys that one SCAN examines, whatever its COUNT, so that it does not hold up
+ * other commands.
+ */
 const scanKeysMax = 50_000;
 /** Approximate limit on the size of one SCAN reply. */
 const scanBytesMax = 1024 * 1024;
@@ -30,7 +33,10 @@ export const clear: KvOperation = (keyspace) => {
   return ok;
 };
 
-/** Removes the keys in the given slot ranges, or clears the store if it has no other keys. */
+/**
+ * Removes the keys in the given slot ranges. If those are all the keys, clears the whole store in
+ * one step.
+ */
 export const clearSlots: KvOperation = (keyspace, command) => {
   const ranges = readRanges(command) ?? [];
   if (countKeysIn(keyspace, ranges) === keyspace.size) keyspace.clear();
@@ -40,7 +46,7 @@ export const clearSlots: KvOperation = (keyspace, command) => {
 
 /**
  * Starts to track key creations. Missing keys get versions from the upper half of the group's
- * range, which log indexes never reach.
+ * version range. Stored keys never get those, because log indexes stay far lower.
  */
 export const trackCreations: KvOperation = (keyspace, _command, version) => {
   keyspace.creations ??= new KeyCreations(version + versionsPerGroup / 2);
@@ -53,9 +59,9 @@ export const countSlots: KvOperation = (keyspace, command) =>
   integer(countKeysIn(keyspace, readRanges(command) ?? []));
 
 /**
- * SCAN. The cursor is a key hash, or 0 at the end. Hashes are stable and the same on every server,
- * so a key that exists throughout a scan is returned whichever servers respond. Keys with equal
- * hashes are returned together.
+ * SCAN. The cursor is a key hash, or 0 at the end. Hashes are stable and the same on every server.
+ * So a key that exists throughout a scan is returned, even if different servers answer the calls.
+ * Keys with equal hashes are returned together.
  */
 export const scan: KvOperation = (keyspace, command) => {
   const from = Number(command.integer());

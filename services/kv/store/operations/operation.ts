@@ -1,4 +1,4 @@
-/** The `Operation` type, and the limits and helpers that operations share. */
+/** Defines the `KvOperation` type, and the limits and helpers that operations share. */
 import { errorReply, integer, type Reply } from '../../protocol/reply.js';
 import type { Keyspace } from '../keyspace.js';
 import type { CommandReader } from '../kvCommand.js';

@@ -60,21 +60,26 @@ export const batch =
     return array(replies);
   };
 
-/** Runs a command if its reply fits in `bytesLeft`. Otherwise returns undefined without effect. */
+/**
+ * Creates a function that runs a command only if its reply fits in `bytesLeft`. Otherwise the
+ * function returns undefined and changes nothing.
+ */
 const limitedRunner =
   (run: RunOperation, keyspace: Keyspace, version: number) =>
   (command: Uint8Array, bytesLeft: number): Reply | undefined => {
     const opcode = command[0] ?? 0;
     if (opcode === operation.transaction || opcode === operation.batch) return nestedTransaction;
-    // A write must be checked before it runs; a read can be checked afterwards.
+    // The reply size of a write must be checked before it runs; that of a read can be checked
+    // afterwards.
     if (returnedValueBytes(keyspace, command) > bytesLeft) return undefined;
     const reply = run(keyspace, command, version);
     return opcode >= firstQueryOpcode && reply.length > bytesLeft ? undefined : reply;
   };
 
 /**
- * The prepare check of a cross-group transaction. Returns the command's reply if its precondition
- * fails (a watched key has changed, or MSETNX finds a key), and undefined otherwise.
+ * Checks a command's precondition when a cross-group transaction is prepared. If it fails (a
+ * watched key has changed, or MSETNX finds a key), returns the command's reply. Otherwise returns
+ * undefined.
  */
 export function failedPrecondition(keyspace: Keyspace, command: Uint8Array): Reply | undefined {
   const reader = new CommandReader(command);
