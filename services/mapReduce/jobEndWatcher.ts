@@ -7,7 +7,7 @@ import type { ActorConnection } from '../replicated/changes/follow.js';
 import { jobAt } from './mapReduceMachines.js';
 import { watchState } from './watchState.js';
 
-/** How long a task may outlive its job, in ms. */
+/** How long a task may keep running after its job has ended, in ms. */
 const graceMs = 1_000;
 
 interface WatchedJob {

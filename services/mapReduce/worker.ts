@@ -26,7 +26,7 @@ export interface WorkerOptions {
   readonly clock?: Clock | undefined;
 }
 
-/** The retry delay after a failed request, and the poll interval of an idle worker, in ms. */
+/** How long to wait before retrying a failed request, and how often an idle worker polls, in ms. */
 const delays = { retryMs: 200, pollMs: 5_000 } as const;
 
 /** Runs tasks until the job ends. Returns its final snapshot, or undefined if aborted. */

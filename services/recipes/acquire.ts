@@ -25,8 +25,9 @@ export class Grant extends Lease {
 }
 
 /**
- * Waits for a permit, and renews its place in the queue meanwhile. Rejects with the signal's
- * reason, or with a `RaftError` if the queue is full or the connection has stopped.
+ * Waits for a permit, and meanwhile keeps renewing the caller's place in the queue. Rejects with
+ * the signal's reason if it aborts, or with a `RaftError` if the queue is full or the connection
+ * has stopped.
  */
 export async function acquire(logic: SemaphoreLogic, options: AcquireOptions = {}): Promise<Grant> {
   return new Acquisition(logic, options).untilGranted();
@@ -47,7 +48,9 @@ export function holdersOf({ context }: SnapshotFrom<Semaphore>): readonly Holder
 
 interface QueuedClaim {
   readonly sentMs: number;
-  /** The last fencing token issued before the claim was queued. Its grant gets a higher one. */
+  /**
+   * The last fencing token issued before the claim was queued. The claim's grant gets a higher one.
+   */
   readonly lastToken: number;
 }
 
@@ -127,7 +130,10 @@ class Acquisition {
     });
   }
 
-  /** Releases the claim if `attempt` fails: it may have been applied, and would block others. */
+  /**
+   * Runs `attempt`, and releases the claim if it fails. The claim may have been applied despite the
+   * error, and would then block other clients.
+   */
   async #releaseOnError<T>(attempt: () => Promise<T>): Promise<T> {
     try {
       return await attempt();

@@ -54,7 +54,9 @@ export function isExpired({ untilMs }: Claim): boolean {
   return untilMs <= now();
 }
 
-/** Returns the ms until the first lease expires, or `leaseMsMax` if there are no claims. */
+/**
+ * Returns the time until the first lease expires, in ms, or `leaseMsMax` if there are no claims.
+ */
 export function msUntilFirstExpiry(claims: readonly Claim[]): number {
   const remainingMs = claims.map(({ untilMs }) => untilMs - now());
   return Math.max(0, minOf([claimLimits.leaseMsMax, ...remainingMs]));

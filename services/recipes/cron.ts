@@ -24,12 +24,15 @@ export interface CronRun extends Claim {
 }
 
 export interface CronContext {
-  /** Ticks up to this time were claimed, or had passed when the job was created. */
+  /**
+   * The time up to which no tick is left to claim: each was claimed already, or had passed when the
+   * job was created.
+   */
   readonly lastMs: number;
   /** The token of the last run; 0 before the first. */
   readonly lastToken: number;
   readonly run?: CronRun | undefined;
-  /** The tick of a declined or expired run, which may be claimed again. */
+  /** The tick that is waiting to run again, because its run was declined or its lease expired. */
   readonly owedMs?: number | undefined;
 }
 
@@ -121,7 +124,8 @@ function startRun(context: CronContext, event: EventOf<'claim'>): Partial<CronCo
   }
   const token = context.lastToken + 1;
   return {
-    // Take the minimum, so that a fast clock on the runner or the leader skips no future ticks.
+    // Use the earlier of the runner's time and log time, so that a fast clock on the runner or the
+    // leader does not skip future ticks.
     lastMs: Math.max(context.lastMs, Math.min(atMs, now())),
     lastToken: token,
     owedMs: undefined,

@@ -11,7 +11,7 @@ import { type Semaphore, semaphore } from './semaphore.js';
 /** The election machine: a semaphore with one permit. */
 export const election = semaphore(1);
 
-/** Leader context: what an elected leader's work receives. */
+/** The context that an elected leader's `work` function receives. */
 export interface Office {
   /** A fencing token, higher than that of every earlier leader. */
   readonly token: number;

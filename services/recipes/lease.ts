@@ -28,8 +28,8 @@ export interface LeaseTimes {
 const leaseMsDefault = 10_000;
 
 /**
- * Returns the lease times with `validForMs`: how long one renewal can be relied on. Throws a
- * RangeError if they are invalid.
+ * Validates the lease times, and throws a RangeError if they are invalid. Returns them together
+ * with `validForMs`, the time for which the owner can rely on one renewal.
  */
 export function validateLeaseTimes(times: LeaseTimes) {
   const { leaseMs = leaseMsDefault, marginMs = leaseMs / 5 } = times;

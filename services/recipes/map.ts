@@ -6,7 +6,10 @@ import { assign, setup } from 'xstate';
 import { RaftError } from '../../actors/raftError.js';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 
-/** A value and the number of the write that stored it. Later writes have higher numbers. */
+/**
+ * A value and its version, which is the number of the write that stored it. Later writes have
+ * higher numbers.
+ */
 export interface MapEntry<V = unknown> {
   readonly value: V;
   readonly version: number;
@@ -69,7 +72,8 @@ export interface ReplicatedMap<V> {
   set(key: string, value: V): Promise<void>;
   delete(key: string): Promise<void>;
   /**
-   * Sets the value only if the entry has this version (0 if absent). Resolves with whether it did.
+   * Sets the value only if the entry has this version; 0 means that it must be absent. Resolves
+   * with whether the value was set.
    */
   setIf(key: string, value: V, version: number): Promise<boolean>;
   /**

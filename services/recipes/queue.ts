@@ -28,7 +28,7 @@ export interface QueueContext {
   readonly lastNumber: number;
   /** The token of the last delivery; 0 before the first. */
   readonly lastToken: number;
-  /** Sorted by number. */
+  /** The items that are waiting for delivery, sorted by `number`. */
   readonly ready: readonly QueueItem[];
   readonly taken: readonly TakenItem[];
 }
@@ -52,7 +52,7 @@ export type QueueEvent =
 
 type EventOf<T extends QueueEvent['type']> = Extract<QueueEvent, { type: T }>;
 
-/** The capacity of a queue. All items together may also be at most 1 MiB of JSON. */
+/** The maximum number of items in a queue. Their total size is also limited, to 1 MiB of JSON. */
 export const itemsMax = 1_000;
 
 /** The queue machine: delivers items in order, each to one consumer at a time. */

@@ -1,4 +1,7 @@
-/** What the clients of all recipes share: a clock, a unique claim id, retries and watching. */
+/**
+ * Provides what the clients of all recipes share: a clock, a unique claim id, and helpers that
+ * retry commands and watch instances.
+ */
 import { type AnyStateMachine, createActor, type SnapshotFrom } from 'xstate';
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
@@ -101,7 +104,10 @@ export class RecipeClient {
   }
 }
 
-/** Whether a command may not have been applied and a retry could succeed. */
+/**
+ * Whether an error is worth a retry: the command may not have been applied, and sending it again
+ * could succeed.
+ */
 function isRetryable(error: unknown): boolean {
   return error instanceof RaftError && error.outcome !== 'done' && !permanent.has(error.code);
 }

@@ -1,4 +1,7 @@
-/** The cron client: claims ticks and runs the job for those it wins. Every server runs one. */
+/**
+ * The cron client: claims a job's ticks (its scheduled times), and runs the job for each tick that
+ * it wins. Every server runs such a client.
+ */
 import type { SnapshotFrom } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 import type { Cron, CronContext, CronRun } from './cron.js';
@@ -17,9 +20,12 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   readonly schedule: Schedule;
   /** A display name for the runner. Default: *anonymous*. */
   readonly runner?: string | undefined;
-  /** Whether missed ticks are covered by one run (*once*, the default) or skipped. */
+  /**
+   * What to do with missed ticks: cover them all with one run (`once`, the default), or `skip`
+   * them.
+   */
   readonly missed?: 'once' | 'skip' | undefined;
-  /** With *skip*: how late a tick may still be claimed, in ms. Default: 5,000. */
+  /** How late a tick may still be claimed if `missed` is `skip`, in ms. Default: 5,000. */
   readonly graceMs?: number | undefined;
   /**
    * Whether a tick is run again if its runner died, threw or lost its lease. With the default,
@@ -30,7 +36,10 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
 
 /** The argument of a job's function. */
 export interface Run {
-  /** The tick. The run also covers later ticks that were already due. */
+  /**
+   * The scheduled time, in ms since the Unix epoch. The run also covers later ticks that were
+   * already due.
+   */
   readonly tickMs: number;
   /** A fencing token, higher than that of every earlier run, even of the same tick. */
   readonly token: number;
@@ -59,8 +68,8 @@ export function every(periodMs: number, offsetMs = 0): Schedule {
 
 /**
  * Runs `work` for each tick that this runner wins, one at a time. Resolves once the signal has
- * aborted and the last run has ended. Rejects if `work` throws, so catch errors that should not
- * stop the runner, and with a `RaftError` if the connection stops.
+ * aborted and the last run has ended. Rejects with a `RaftError` if the connection stops. Also
+ * rejects if `work` throws, so `work` must catch errors that should not stop the runner.
  */
 export async function runCron(
   logic: CronLogic,
@@ -144,7 +153,10 @@ class CronRunner {
     return snapshot.context;
   }
 
-  /** The deadline for claiming a tick. A requeued tick has none: its first claim was in time. */
+  /**
+   * Returns the deadline for claiming a tick, if missed ticks are skipped. A requeued tick has no
+   * deadline, because it was claimed in time once already.
+   */
   #claimDeadline(tickMs: number, { owedMs }: CronContext): number | undefined {
     const { missed, graceMs = graceMsDefault } = this.#options;
     return missed === 'skip' && tickMs !== owedMs ? tickMs + graceMs : undefined;
@@ -153,7 +165,8 @@ class CronRunner {
   async #claim(previous: CronContext, tickMs: number): Promise<CronContext> {
     const { runner = 'anonymous', delivery } = this.#options;
     const { leaseMs, validForMs } = this.#times;
-    // A new claim id per run, so that a delayed earlier claim is not mistaken for this one.
+    // Use a new claim id for each run, so that a delayed earlier claim is not mistaken for this
+    // one.
     const claim = `${this.#client.claim}.${++this.#claimCount}`;
     const atMs = Math.floor(this.#client.clock.wallMs());
     const mayRepeat = delivery === 'atLeastOnce';

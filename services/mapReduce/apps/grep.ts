@@ -1,4 +1,7 @@
-/** Finds the lines that match the regular expression in the parameter `pattern`, by file. */
+/**
+ * The grep app: for each file, lists the lines that match the regular expression in the parameter
+ * `pattern`.
+ */
 import type { MakeApp } from '../job/app.js';
 
 export const grep: MakeApp<string> = ({ pattern, ...unknownParameters }) => {

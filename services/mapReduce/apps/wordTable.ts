@@ -38,7 +38,10 @@ export class WordTable {
   /** The entries, indexed from 1. */
   #entries = new Int32Array(entryWidth * 2 ** 12);
   #count = 0;
-  /** Open addressing: an entry index, or 0 for a free slot. The load factor is at most 0.5. */
+  /**
+   * The hash slots, with open addressing. Each holds an entry index, or 0 if it is free. At most
+   * half of them are in use.
+   */
   #slots = new Int32Array(2 ** 12);
 
   /** Empties the table but keeps its capacity. */
@@ -49,7 +52,8 @@ export class WordTable {
   }
 
   /**
-   * Reports words and their counts. A word may be reported more than once, and its counts add up.
+   * Calls `onWord` with each word and its count. It may be called more than once for a word, in
+   * which case the counts must be added up.
    */
   forEach(onWord: (word: string, count: number) => void): void {
     const runs = decoder.decode(this.#words.subarray(0, this.#wordsLength)).split('\n');
@@ -75,7 +79,10 @@ export class WordTable {
     }
   }
 
-  /** Counts the buffered words. Moves an unfinished one to the front and returns its length. */
+  /**
+   * Counts the words in the scan buffer. If the last word is unfinished, moves it to the front of
+   * the buffer and returns its length.
+   */
   #scan(length: number, isLast: boolean): number {
     const text = this.#text;
     const classOfByte = characterClasses!;

@@ -11,7 +11,7 @@ import { type Compression, zstdFrameType } from './nodeInputFormat.js';
 
 export type Bytes = AsyncIterable<Uint8Array>;
 
-/** Damage that the decompressor itself does not report. */
+/** The error for corrupt input that the decompressor itself does not report. */
 class CorruptInput extends Error {}
 
 /** Yields the contents of all members or frames. Rejects, naming the input, if it is corrupt. */
@@ -33,7 +33,7 @@ export async function* decompress(
   }
 }
 
-/** Requires Node 22.15 or later. */
+/** Creates a zstd decompressor. Requires Node 22.15 or later. */
 function createZstd(name: string): zlib.Gunzip {
   const { createZstdDecompress } = zlib as { createZstdDecompress?: () => zlib.Gunzip };
   if (createZstdDecompress !== undefined) return createZstdDecompress();
@@ -41,7 +41,10 @@ function createZstd(name: string): zlib.Gunzip {
   throw new Error(`${name} is compressed, and Node ${process.version} cannot read zstd: ${remedy}`);
 }
 
-/** Writes the input to a decompressor. If it stops early, the rest must be null padding. */
+/**
+ * Writes the input to a decompressor. If the decompressor stops early, the rest of the input must
+ * be null bytes.
+ */
 async function feed(input: Bytes, stream: zlib.Gunzip): Promise<void> {
   let offset = 0;
   for await (const chunk of input) {
@@ -79,7 +82,10 @@ interface Field {
   readonly isNumber?: boolean;
 }
 
-/** Yields the fields of one frame (RFC 8878 §3.1), and receives their values. */
+/**
+ * Describes the layout of a zstd frame (RFC 8878 §3.1) by yielding its fields one by one. The
+ * caller passes each field's value back in.
+ */
 function* zstdFields(offset: number): Generator<Field, void, number> {
   const type = zstdFrameType(yield { length: 4, isNumber: true });
   if (type === undefined) throw unexpectedData(offset);

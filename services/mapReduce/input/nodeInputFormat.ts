@@ -30,7 +30,8 @@ const exportAsText = 'export its contents as text first';
 /** Each signature is matched against the first bytes, read as Latin-1. */
 // oxlint-disable no-control-regex
 const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy: string])[] = [
-  // The first header has a padded name, a mode and a checksum, also in tar files without "ustar".
+  // Also match tar files without "ustar": their first header has a padded name, a mode and a
+  // checksum.
   [
     'a tar archive',
     /^(?:.{257}ustar(?:\0| {2}\0)|.{99}\0[0-7 ]{6}.{42}[0-7 ]{6}\0)/su,
@@ -61,12 +62,15 @@ const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy
 ];
 // oxlint-enable no-control-regex
 
-/** Hadoop's block codecs have no signature. They start with a big-endian length. */
+/**
+ * Matches the file extensions of Hadoop's block codecs. Such files have no signature: they start
+ * with a big-endian length.
+ */
 const hadoopBlockExtension = /\.(?:snappy|lz4|lzo_deflate)$/u;
 
 /**
- * Returns how many bytes the head should have, given the input's first {@link headBytes}. The head
- * is longer if those contain no line end.
+ * Returns how many bytes to read for format detection. That is {@link headBytes}, or more if that
+ * many bytes at the start of the input contain no line end.
  */
 export function headLength(first: Buffer): number {
   const start = first.subarray(0, headBytes);
@@ -116,7 +120,9 @@ export function detectEncoding(head: Buffer, { name, encoding }: InputDescriptio
   return given ?? 'utf-8';
 }
 
-/** Returns iconv's name of the encoding if the head is UTF-32, with or without a mark. */
+/**
+ * If the head is UTF-32, with or without a byte-order mark, returns iconv's name for that encoding.
+ */
 function utf32Encoding(head: Buffer): string | undefined {
   const isText = (read: (offset: number) => number): boolean => {
     for (let offset = 0; offset + 4 <= head.length; offset += 4) {

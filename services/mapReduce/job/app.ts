@@ -23,8 +23,9 @@ export type Pairs<V extends Json> =
   | AsyncIterable<readonly [string, V]>;
 
 /**
- * The result of reduce: the text that follows the key and a separator on the output line. An empty
- * string writes the key alone. An iterable writes one line per item, lazily. Undefined writes none.
+ * The result of reduce: the text that follows the key and a separator on the output line. For an
+ * empty string, the key is written alone. For an iterable, one line per item is written lazily. For
+ * undefined, no line is written.
  */
 export type Output = string | number | undefined | Iterable<string | number>;
 

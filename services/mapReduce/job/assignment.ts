@@ -1,4 +1,6 @@
-/** A task as a worker receives it, and how the worker reports a failure. */
+/**
+ * Defines the task that a worker receives, and the error with which the worker reports a failure.
+ */
 import type { JobStage } from './jobContext.js';
 import type { ByteRange, JobPlan } from './jobPlan.js';
 
@@ -13,7 +15,7 @@ export interface Assignment {
   readonly maps: readonly number[];
   /** The winning attempt's token for each reduce task. Used by the publish task. */
   readonly reduces: readonly number[];
-  /** The records that this attempt must skip, in no particular order. */
+  /** The byte ranges of the input records that this attempt must skip, in no particular order. */
   readonly leftOut: readonly ByteRange[];
   /**
    * Whether the worker should track its current record, so that a crash can be attributed to that

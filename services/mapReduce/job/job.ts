@@ -104,7 +104,7 @@ export const job = jobSetup.createMachine({
       after: stageTransitions('reducing').after,
       on: { ...stageTransitions('reducing').on, cancel: 'cancelled' },
     },
-    // Cannot be cancelled: publishing is quick, and partial outputs would be worse than all.
+    // This stage cannot be cancelled: it is quick, and stopping would leave only some outputs.
     publishing: {
       always: [
         { guard: 'hasFailed', target: 'failed' },

@@ -12,9 +12,12 @@ export interface Attempt {
   readonly worker: string;
   /** The deadline, in log time (ms since 1970). */
   readonly untilMs: number;
-  /** The attempt has timed out, and its task has been requeued. */
+  /** Whether the attempt has timed out, in which case its task has been requeued. */
   readonly isLate: boolean;
-  /** How many of the task's skipped records were known when this attempt started. */
+  /**
+   * The number of input records that this attempt skips: those of its task that were marked as
+   * skipped when it started.
+   */
   readonly leftOut: number;
 }
 
@@ -29,7 +32,7 @@ export interface Skipped extends TaskRecord {
 }
 
 export interface JobContext {
-  /** Undefined until the job is submitted. */
+  /** The job's plan. Undefined until the job is submitted. */
   readonly plan: JobPlan | undefined;
   /** The winning attempt's token for each map task. Empty until all map tasks are done. */
   readonly maps: readonly number[];
@@ -49,19 +52,19 @@ export interface JobContext {
   readonly failures: { readonly [task: string]: number };
   /** Input records on which one attempt has failed. A record is skipped after a second failure. */
   readonly suspects: readonly TaskRecord[];
-  /** How often a task has been reassigned. */
+  /** The total number of task reassignments in this job. */
   readonly reissues: number;
   readonly skipped: readonly Skipped[];
   /** The reason why the job failed. */
   readonly failure: string | undefined;
-  /** The log time of submission and of the job's end. Both are 0 until then. */
+  /** The log times at which the job was submitted and at which it ended. Each is 0 until then. */
   readonly submittedMs: number;
   readonly endedMs: number;
 }
 
 export type JobEvent =
   | { readonly type: 'submit'; readonly plan: JobPlan }
-  /** A worker requests a task. Idempotent while its attempt is running. */
+  /** A worker requests a task. Asking again has no effect while the worker's attempt is running. */
   | { readonly type: 'ask'; readonly worker: string }
   /** The attempt succeeded, and its output is durable. */
   | { readonly type: 'report'; readonly token: number }

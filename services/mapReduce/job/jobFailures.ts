@@ -13,7 +13,7 @@ import { finishTask, skippedToken } from './jobTasks.js';
 export const skippedMax = 1_000;
 /**
  * Once a failing record is known, a task gets at least this many attempts. The first crash of a
- * process does not identify the record, and skipping it takes two more failures.
+ * process does not identify the record, and two more failures are needed before it is skipped.
  */
 const attemptsForBadRecord = 3;
 /** Failure reasons come from user code, so they are truncated to this length. */
@@ -95,7 +95,7 @@ function countFailure(context: JobContext, task: number, failure: Failure): JobC
   if (!isSkipping || !isMapping)
     return { ...updated, failure: failureText(updated, task, failure) };
   const split = { ...splitOf(plan!, task), task, reason: failure.reason };
-  // The skipped split subsumes its skipped records.
+  // The whole split is skipped now, so drop the entries for its individual records.
   const skipped = context.skipped.filter((skippedRecord) => skippedRecord.task !== task);
   // Complete the task with a token that no attempt has, so reduce tasks read nothing from it.
   return skipRecord({ ...updated, ...finishTask(updated, task, skippedToken), skipped }, split);
@@ -125,9 +125,9 @@ function failureText(context: JobContext, task: number, failure: Failure): strin
 }
 
 /**
- * Returns the message for a job's `context.failure`. The stored text is part of the state digest
- * that existing logs contain, so its wording cannot change: replaying such a log would stop the
- * server with `RAFT_DIVERGED`.
+ * Converts a job's stored `context.failure` into the message to show. The stored wording itself
+ * cannot change, because it is part of the state digest in existing logs. Replaying such a log
+ * would stop the server with `RAFT_DIVERGED`.
  */
 export function failureMessage(stored: string): string {
   const skipLimit = /^(\d+ records are) left out already/u;

@@ -6,14 +6,18 @@
 import type { Parameters } from './app.js';
 
 export interface InputFile {
-  /** The name passed to the map function, relative to `inFolder`. With `parts`, only a label. */
+  /**
+   * The name passed to the map function, relative to `inFolder`. If `parts` is set, this name is
+   * only a label.
+   */
   readonly name: string;
   readonly bytes: number;
   /** The file's path, if it differs from `name`. */
   readonly path?: string | undefined;
   /**
-   * If set, this entry stands for whole files that form one task: several small ones, or one that
-   * cannot be split. In the entry's offsets, each file takes up its size, but at least one byte.
+   * The files that this entry combines into one task, if any: several small ones, or one that
+   * cannot be split. Byte offsets in the task run through these files in order, and an empty file
+   * counts as one byte.
    */
   readonly parts?: readonly InputPart[] | undefined;
 }
@@ -40,9 +44,12 @@ export interface JobPlan {
   readonly outFolder: string;
   /** The approximate size of an input split, in bytes. Splits end at line boundaries. */
   readonly splitBytes: number;
-  /** A task is reassigned if it is unfinished after this time, in ms of log time. */
+  /** How long an attempt may take before its task is reassigned, in ms of log time. */
   readonly taskTimeoutMs: number;
-  /** A worker process is killed, and its attempt fails, after this time on one task, in ms. */
+  /**
+   * How long a worker process may spend on one task, in ms. After that it is killed, and its
+   * attempt fails.
+   */
   readonly taskLimitMs: number;
   /** The job fails when one task has failed this many times. */
   readonly attemptsMax: number;
@@ -102,7 +109,10 @@ export function mapTaskCount({ files, splitBytes }: JobPlan): number {
   return files.reduce((count, file) => count + splitCountOf(file, splitBytes), 0);
 }
 
-/** Returns a map task's file and that file's first task. Throws if there is no such task. */
+/**
+ * Returns the file that a map task reads, and the number of the first task that reads that file.
+ * Throws if there is no such task.
+ */
 function locateTask({ files, splitBytes }: JobPlan, task: number) {
   let first = 0;
   for (const file of files) {

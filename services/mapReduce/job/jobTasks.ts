@@ -1,5 +1,5 @@
 /**
- * Task scheduling, as functions of the job's context: assignment, completion and timeouts.
+ * Assigns, completes and times out tasks. Each function works on the job's context.
  * `jobFailures.ts` handles failed attempts.
  */
 
@@ -38,7 +38,9 @@ export function isAttempt({ attempts }: JobContext, token: number): boolean {
   return attempts.some((attempt) => attempt.token === token);
 }
 
-/** The worker's current attempt, unless it has timed out. */
+/**
+ * Returns the worker's current attempt, or undefined if it has none or the attempt has timed out.
+ */
 export function attemptOf({ attempts }: JobContext, worker: string): Attempt | undefined {
   return attempts.find((attempt) => attempt.worker === worker && !attempt.isLate);
 }
@@ -68,7 +70,10 @@ function nextRetry(context: JobContext): number | undefined {
   );
 }
 
-/** Assigns a requeued or new task to a worker, unless it already has one or none is available. */
+/**
+ * Assigns a requeued or new task to a worker. Does nothing if the worker already has a task or no
+ * task is available.
+ */
 export function assignTask(context: JobContext, worker: string): Partial<JobContext> {
   const { plan, again, tasks, attempts, reissues } = context;
   if (attemptOf(context, worker) !== undefined || !hasAssignableTask(context)) return context;
@@ -96,7 +101,8 @@ export function assignTask(context: JobContext, worker: string): Partial<JobCont
 /** Completes a task: the attempt with this token wins, so later stages read its files. */
 export function completeAttempt(context: JobContext, token: number): Partial<JobContext> {
   const { task, leftOut } = context.attempts.find((attempt) => attempt.token === token)!;
-  // Unlist records that were skipped after this attempt started, because it did process them.
+  // Records that were marked as skipped after this attempt started were processed by it after all,
+  // so remove them from the list.
   let kept = 0;
   const skipped = context.skipped.filter((item) => item.task !== task || kept++ < leftOut);
   return { ...finishTask(context, task, token), skipped };

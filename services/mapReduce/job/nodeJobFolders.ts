@@ -105,7 +105,9 @@ function readOrEmpty(read: () => string): string {
 /** The name suffix of a folder that is being removed. */
 const removalSuffix = '.gone';
 
-/** Creates a job's folder. `isLocal` marks the job as living only as long as this process. */
+/**
+ * Creates a job's folder. If `isLocal` is set, records that the job ends when this process does.
+ */
 export function makeJobFolder({ path: folder }: JobFolder, isLocal: boolean): void {
   makeFolder(folder);
   if (isLocal) claimJobFolder(folder);
@@ -135,7 +137,7 @@ export function discardJobFolder(plan: Pick<JobPlan, 'outFolder'>, name: string)
   try {
     removeJobFolder(plan, name);
   } catch {
-    // Leftovers are harmless, because job names are never reused.
+    // A folder that is left behind is harmless, because job names are never reused.
   }
 }
 
@@ -152,7 +154,8 @@ function remove(folder: string): void {
 
 /**
  * Removes orphaned job folders from an output folder, and returns a message for each. Throws {@link
- * JobRefused} if another job may be using it, because their outputs would mix.
+ * JobRefused} if another job may be using the output folder, because the outputs of the two jobs
+ * would mix.
  */
 export function clearOutFolder(outFolder: string, ownName?: string): string[] {
   const cleared: string[] = [];
@@ -189,7 +192,10 @@ function occupiedError(folder: string, owner: JobOwner | undefined): JobRefused 
   );
 }
 
-/** Removes a folder, ignoring errors: another process may be removing it, and it blocks no job. */
+/**
+ * Removes a folder and ignores errors. Another process may be removing it too, and a leftover
+ * folder does not block any job.
+ */
 function removeIfPossible(folder: string): void {
   try {
     remove(folder);

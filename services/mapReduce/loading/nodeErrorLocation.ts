@@ -7,7 +7,7 @@ import { type Perform, RecordFailure } from '../job/assignment.js';
 /** The root of this package's modules. */
 const packageUrl = new URL('../../../', import.meta.url);
 const packagePath = fileURLToPath(packageUrl);
-/** The command-line launcher, which is outside that root. */
+/** The path of the command-line launcher, which lies outside `packageUrl`. */
 const launcherPath = fileURLToPath(new URL('../cli/raftchart.js', packageUrl));
 
 /** Wraps `perform` so that its errors include their source location. */

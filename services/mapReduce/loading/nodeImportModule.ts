@@ -50,7 +50,10 @@ function isUtf16(file: string): boolean {
   }
 }
 
-/** Returns a loader module that yields `loadResult` for one URL and delegates all others. */
+/**
+ * Returns a Node loader hook module that gives `loadResult` for the URL `href`, and passes all
+ * other URLs on to the next loader.
+ */
 function hookFor(href: string, loadResult: object): string {
   const program = `export const load = (url, context, next) =>
     url === ${JSON.stringify(href)} ? ${JSON.stringify(loadResult)} : next(url, context);`;

@@ -1,4 +1,4 @@
-/** The Node flags that a child process should inherit. */
+/** Selects the Node flags that a child process should inherit. */
 
 /** Removes inline programs (`--eval` and the like), which the child would run again. */
 export function inheritedFlags(flags: readonly string[]): string[] {

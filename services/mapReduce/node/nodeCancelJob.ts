@@ -15,7 +15,7 @@ export async function cancelJob(connection: ActorConnection, name: string): Prom
   if (plan === undefined) throw unknownJobError(name);
   const state = await job.execute({ type: 'cancel' }).then(
     ({ snapshot }) => snapshot.value,
-    // A job that has ended accepts no events.
+    // The event is rejected if the job has already ended, so check whether that is the cause.
     async (error: unknown) => {
       const { status, value } = await job.read();
       if (status === 'active') throw error;

@@ -76,7 +76,8 @@ function explainError(
   reasons: ReadonlyMap<string, string>,
   { servers }: Entrance,
 ): unknown {
-  // A different state machine, such as the key-value store, responds in another encoding.
+  // A cluster with another state machine, such as the key-value store, sends replies that cannot be
+  // parsed.
   if (error instanceof SyntaxError) {
     const message = `the cluster at ${servers.join()} runs no jobs: use one from "mapreduce serve"`;
     return new JobRefused(message, { cause: error });

@@ -33,9 +33,12 @@ import type { InputFile, InputPart, JobPlan } from '../job/jobPlan.js';
 import { JobRefused } from '../job/jobRefused.js';
 import { defaultWorkerCount } from './nodeWorkerCount.js';
 
-/** With more files than this, files share tasks, because the per-task overhead would dominate. */
+/**
+ * If a job has more files than this, small files are combined into shared tasks, because the
+ * per-task overhead would dominate.
+ */
 const uncombinedFilesMax = 100;
-/** Small files are combined into about this many tasks, or more with many processors. */
+/** Small files are combined into about this many tasks, or more if there are many processors. */
 const combinedTasksMin = 16;
 /** The maximum total length of the file names, which are part of the replicated state. */
 const namesLengthMax = 400_000;
@@ -66,12 +69,15 @@ export async function resolveInputFiles(
   return combineSmallFiles(parts, countMax, splitBytes);
 }
 
-/** How many tasks to combine small files into: several per worker, so faster ones can take more. */
+/**
+ * Returns how many tasks to combine small files into. There are several per worker, so that faster
+ * workers can take more.
+ */
 function combinedTaskCount(): number {
   return Math.max(combinedTasksMin, 4 * defaultWorkerCount());
 }
 
-/** Packs consecutive small files into one input file each. Large files stay separate. */
+/** Combines consecutive small files into shared entries of the plan. Large files stay separate. */
 function combineSmallFiles(
   parts: readonly InputPart[],
   countMax: number,
@@ -148,7 +154,10 @@ function statsOf(name: string): Stats {
   });
 }
 
-/** Describes a file. Rejects with {@link JobRefused} if its format is not supported. */
+/**
+ * Returns the plan's entry for a file: its name, its size, and whether it needs decoding. Rejects
+ * with {@link JobRefused} if its format is not supported.
+ */
 async function partOf(
   name: string,
   file: string,

@@ -8,7 +8,8 @@ import { Worker } from 'node:worker_threads';
 const pollMs = 1_000;
 
 /**
- * The watchdog's code. The parent is gone if this process has a new parent or the pid is unused.
+ * The watchdog's source code. It considers the parent dead if this process has a new parent, or if
+ * no process has the parent's pid.
  */
 const watchdogSource = `
   const process = require('node:process');

@@ -213,7 +213,10 @@ class Run implements MapReduceRun {
     }
   }
 
-  /** Reports progress. `ended` resolves with the final snapshot, or undefined after `leave`. */
+  /**
+   * Watches the job and reports its progress. The returned `ended` resolves with the final
+   * snapshot, or with undefined after `leave`.
+   */
   #watch() {
     const { connection, job, onProgress = () => {} } = this.#context;
     let latest: JobSnapshot | undefined;
@@ -252,7 +255,9 @@ class Run implements MapReduceRun {
     return { job, outputs, skipped, progress };
   }
 
-  /** Removes temporary folders. A detached job still needs its folder. */
+  /**
+   * Removes temporary folders. After `leave`, the job's folder is kept, because the job continues.
+   */
   #cleanUp(finalSnapshot: JobSnapshot | undefined): void {
     const { plan, job, isLocal, isNewFolder } = this.#context;
     if (isLocal || (finalSnapshot !== undefined && finalSnapshot.value !== 'done'))

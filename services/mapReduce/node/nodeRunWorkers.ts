@@ -33,7 +33,7 @@ export interface RunWorkersOptions {
 
 type PoolOptions = Omit<RunWorkersOptions, 'cluster'>;
 
-/** Worker processes repeatedly died during startup. */
+/** The error for a pool whose worker processes repeatedly died during startup. */
 export class WorkersFailed extends Error {
   constructor(reason: string) {
     super(`workers keep failing at startup: ${reason}`);

@@ -40,8 +40,8 @@ const copiedOptions = [
 ] as const;
 
 /**
- * Builds a validated plan. Rejects with {@link JobRefused}, `AppRefused`, or the reason of the
- * signal, which aborts the reading of standard input.
+ * Builds a validated plan. Rejects with {@link JobRefused} or `AppRefused` if the request is
+ * invalid. If the signal aborts, stops reading standard input and rejects with its reason.
  */
 export async function createJobPlan(request: JobRequest, signal?: AbortSignal): Promise<JobPlan> {
   const { app, files, outFolder, parameters = {} } = request;
@@ -67,7 +67,7 @@ export async function createJobPlan(request: JobRequest, signal?: AbortSignal): 
   return plan;
 }
 
-/** Validates the text options here, because older servers do not. */
+/** Validates `encoding` and `separator`. The client does this because older servers do not. */
 function assertTextOptions({ encoding, separator = ' ' }: JobRequest): void {
   if (!/^[^\r\n]+$/u.test(separator))
     throw new JobRefused('separator: must be non-empty, without line breaks');
@@ -109,7 +109,8 @@ export async function submit(
     const folder = new JobFolder(outFolder, name);
     runOrReject(`the folder ${outFolder} cannot be written`, () => makeJobFolder(folder, isLocal));
     if (!isLocal) for (const line of await clearEnded(connection, outFolder)) onCleared(line);
-    // This job's folder was created first, so two concurrent submissions detect each other.
+    // Check for other jobs only after creating this job's folder, so that two concurrent
+    // submissions detect each other.
     for (const line of clearOutFolder(outFolder, name)) onCleared(line);
     await post(connection, plan, name, signal);
   } catch (error) {
@@ -123,7 +124,8 @@ export async function submit(
 async function clearEnded(connection: ActorConnection, outFolder: string): Promise<string[]> {
   const cleared: string[] = [];
   for (const name of jobsWithFolders(outFolder)) {
-    // An unknown job reads as active and is kept, because it may belong to another cluster.
+    // A job that this cluster does not know is reported as active. Its folder is kept, because the
+    // job may belong to another cluster.
     const { status, value } = await jobAt(connection, name).read();
     if (status === 'active') continue;
     removeJobFolder({ outFolder }, name);

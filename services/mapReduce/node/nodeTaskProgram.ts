@@ -60,7 +60,7 @@ async function runTask({ jobName, bytesMax, assignment }: TaskRequest): Promise<
   }
 }
 
-// The reader of the app's output may have closed the pipe.
+// Ignore write errors: the program that reads the app's output may have closed the pipe.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 // A terminal signals the whole process group. Let the parent decide whether this process stops.
 for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});

@@ -1,4 +1,7 @@
-/** A worker for a whole cluster: watches the board, and works on the first job that has a task. */
+/**
+ * A worker that serves all jobs of a cluster. It watches the job queue (the board), and works on
+ * the first job that has a task available.
+ */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { SnapshotFrom } from 'xstate';
@@ -14,13 +17,13 @@ import { createTaskRunner } from '../tasks/nodeTaskRunner.js';
 import { waitForState, waitForTask, workOnce } from '../worker.js';
 
 interface WorkerLoopOptions {
-  /** A client, a server or a cluster. */
+  /** The connection to the coordinator: a client, a server or a cluster. */
   readonly connection: ActorConnection;
   /** The worker's unique name. */
   readonly worker: string;
   /** Stops the worker after its current task, without reporting that task. */
   readonly signal: AbortSignal;
-  /** Stops the worker after it has reported its current task. */
+  /** The signal for a graceful stop: the worker finishes and reports its current task first. */
   readonly leaving?: AbortSignal;
   /** Returns the function that runs the named job's tasks. */
   readonly perform: (jobName: string) => Perform;
@@ -29,7 +32,7 @@ interface WorkerLoopOptions {
 }
 
 export interface RunWorkerOptions {
-  /** A client, a server or a cluster. */
+  /** The connection to the coordinator: a client, a server or a cluster. */
   readonly connection: ActorConnection;
   /** The worker's unique name. Default: a random one. */
   readonly worker?: string | undefined;
@@ -39,8 +42,9 @@ export interface RunWorkerOptions {
 }
 
 /**
- * Delays in ms. `retry`: before a failed request is retried. `idle`: the longest wait for a change
- * while no job has an available task. `empty`: the same while the board is empty.
+ * Delays in ms. `retry` is the wait before a failed request is retried. `idle` is the longest wait
+ * for a change while no job has an available task. `empty` is the longest wait while the board has
+ * no jobs.
  */
 const delaysMs = { retry: 200, idle: 1_000, empty: 10_000 } as const;
 
@@ -101,14 +105,17 @@ async function workOnNextJob(
 }
 
 /**
- * Whether a listed job has ended. A job gets its plan before it is listed on the board, so one
- * without a plan ended long ago.
+ * Whether a job on the board has ended. A job gets its plan before it is put on the board, so a
+ * missing plan means that the job ended long ago.
  */
 function hasEnded({ status, context }: JobSnapshot): boolean {
   return status !== 'active' || context.plan === undefined;
 }
 
-/** Runs one task, or several if the job is first on the board: earlier jobs have priority. */
+/**
+ * Runs one task of a job. If the job is first on the board, keeps running its tasks, because no
+ * other job has priority over it.
+ */
 async function runTasks(
   jobName: string,
   isFirst: boolean,
@@ -131,7 +138,9 @@ async function runTasks(
   }
 }
 
-/** Removes a finished job from the board, and its folder unless publishing has done so. */
+/**
+ * Removes a finished job from the board. Also removes its folder, unless publishing already has.
+ */
 async function cleanUpJob(
   connection: ActorConnection,
   name: string,

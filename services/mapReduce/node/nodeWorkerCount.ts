@@ -1,4 +1,4 @@
-/** The default and maximum number of worker processes. */
+/** Determines the default and the maximum number of worker processes. */
 import { availableParallelism } from 'node:os';
 import { type CgroupFileReader, lowestCgroupLimit } from '../../nodeControlGroups.js';
 

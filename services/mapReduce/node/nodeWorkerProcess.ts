@@ -20,9 +20,10 @@ const programPath = fileURLToPath(new URL('./nodeTaskProgram.js', import.meta.ur
  */
 const memoryFlags = ['--expose-gc', '--max-semi-space-size=8', '--single-threaded-gc'];
 /**
- * Environment variables that tune glibc. By default it returns large blocks to the kernel at once,
- * and allocating them again costs a quarter of a worker's time. These thresholds keep enough memory
- * for one split, as bytes and as a string. `GLIBC_TUNABLES` requests 2 MiB pages if available.
+ * Environment variables that tune glibc's allocator. By default it returns large blocks to the
+ * kernel at once, and allocating them again costs a quarter of a worker's time. With these
+ * thresholds it keeps enough memory to hold one split both as bytes and as a string.
+ * `GLIBC_TUNABLES` requests 2 MiB pages if available.
  */
 const memoryVariables = {
   MALLOC_MMAP_THRESHOLD_: `${24 * 1024 * 1024}`,

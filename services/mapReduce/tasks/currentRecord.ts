@@ -30,7 +30,7 @@ export class CurrentRecord {
     this.#listener?.({ from, to });
   }
 
-  /** Suspends the current record during unrelated work, such as spilling. */
+  /** Stops attributing failures to the current record during unrelated work, such as spilling. */
   suspend(): void {
     if (!this.#isActive) return;
     this.#isActive = false;

@@ -1,4 +1,4 @@
-/** A streaming k-way merge of sorted runs with a binary heap, and grouping of the result by key. */
+/** Merges sorted runs of pairs as a stream, using a binary heap, and groups the result by key. */
 import type { Json } from '../job/app.js';
 import { type KeyOrder, type KeyValues, valuesOf } from './pairLine.js';
 

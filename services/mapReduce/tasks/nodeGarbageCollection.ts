@@ -1,7 +1,7 @@
 /**
- * Explicit garbage collection, in processes started with `--expose-gc`, at points where most of the
- * heap is garbage. By default V8 lets garbage grow to several times the live data, which would
- * exceed the worker's memory budget.
+ * Triggers garbage collection at points where most of the heap is garbage. This works only in
+ * processes started with `--expose-gc`. By default V8 lets garbage grow to several times the live
+ * data, which would exceed the worker's memory budget.
  */
 
 /** The number of bytes read between collections. */

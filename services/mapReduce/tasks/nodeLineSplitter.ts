@@ -15,7 +15,7 @@ export interface LineSplitterOptions {
   readonly name: string;
   /** The byte offset of the first line. Default: 0. */
   readonly from?: number;
-  /** Default: 128 MiB. */
+  /** The maximum line length, in bytes. Default: 128 MiB. */
   readonly lineBytesMax?: number;
 }
 

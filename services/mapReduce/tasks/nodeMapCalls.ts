@@ -16,14 +16,17 @@ import { runInNewContext } from 'node:vm';
 import type { Emit, Json, MapAnswer } from '../job/app.js';
 import { collectGarbage } from './nodeGarbageCollection.js';
 
-/** The upper limit of the growing poll interval, in ms. */
+/** The longest pause between checks for unfinished map calls, in ms. Pauses grow up to this. */
 const pauseMsMax = 100;
 /** The task fails if a call may still emit after this time, in ms. */
 const settleTimeoutMs = 60_000;
 
 const remedy = 'it must await all work that emits';
 
-/** Each call's store stays reachable as long as any async resource that the call created. */
+/**
+ * Gives each map call a context object. That object stays reachable as long as any async resource
+ * that the call created.
+ */
 const context = new AsyncLocalStorage<object>();
 
 /** A call that started asynchronous work. */
@@ -51,7 +54,8 @@ export class MapCalls {
       const adding = detector.during(() =>
         context.run(callContext, () => emitReturnedPairs(map(emit), emit)),
       );
-      // Do not await a synchronous call: it could emit late, unnoticed, before `close` runs.
+      // Await only an asynchronous call. Awaiting a synchronous one would delay `close`, so a late
+      // emit could go unnoticed.
       if (adding !== undefined) await adding;
     } finally {
       close();
@@ -61,7 +65,8 @@ export class MapCalls {
   }
 
   /**
-   * Resolves when no call can emit any more. Rejects if one emitted late, with that call's stack.
+   * Resolves when no map call can emit any more. If a call emitted after it had returned, rejects
+   * with an error that has the stack of that call.
    */
   async settle(): Promise<void> {
     for (let pauseMs = 0, waitedMs = 0; ; pauseMs = Math.min(2 * pauseMs + 1, pauseMsMax)) {
@@ -133,7 +138,10 @@ function forceCollection(): void {
   collectGarbage();
 }
 
-/** Emits the pairs that a map function returned. Only an asynchronous result yields a promise. */
+/**
+ * Emits the pairs that a map function returned. Returns a promise only if the map function's result
+ * is asynchronous.
+ */
 function emitReturnedPairs(returned: MapAnswer<Json>, emit: Emit<Json>): Promise<void> | undefined {
   if (returned === undefined) return undefined;
   if (Symbol.iterator in returned) {

@@ -28,8 +28,9 @@ import { PairBuffer, type PairBufferOptions, type Runs } from './pairBuffer.js';
 import { keyOrder } from './pairLine.js';
 
 /**
- * A pair buffer that suspends the current record while it spills. A record is to blame for errors
- * in its own pairs, but not for errors in sorting and writing all earlier ones.
+ * A pair buffer that does not attribute errors to the current record while it spills to disk. A
+ * record is to blame for errors in its own pairs, but not for errors in sorting and writing all
+ * earlier ones.
  */
 export class MapBuffer extends PairBuffer {
   readonly #record: CurrentRecord;
@@ -161,9 +162,9 @@ interface NamedSplit {
 }
 
 /**
- * Maps a task's input: one split, or several whole files in turn. Rejects with a
- * {@link RecordFailure} if a record is to blame. In a task with several files or an encoded one, a
- * record is a whole file, unless the app reads lines from a plain file.
+ * Maps a task's input: one split, or several whole files in turn. Rejects with a {@link
+ * RecordFailure} if a record is to blame. If the task has several files or an encoded file, each
+ * whole file counts as one record. The exception is a plain file that the app reads line by line.
  */
 async function mapInput(assignment: Assignment, context: MapContext): Promise<void> {
   const { plan, task } = assignment;

@@ -9,7 +9,10 @@ const lineEnd = 10;
 /** The retry delay for a non-blocking pipe that has no data, in ms. */
 const retryDelayMs = 5;
 
-/** A byte source over a descriptor that nothing else may read. Does not close the descriptor. */
+/**
+ * Creates a byte source that reads a file descriptor. Nothing else may read that descriptor, and
+ * the source does not close it.
+ */
 export function pipeSource(descriptor = 0): ByteSource {
   let lastByte = lineEnd;
   return {

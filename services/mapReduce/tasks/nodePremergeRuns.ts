@@ -1,4 +1,4 @@
-/** Multi-pass merging: merges sorted run files until the rest can all be open at once. */
+/** Merges sorted run files in advance, until so few remain that all can be open at once. */
 import { rmSync } from 'node:fs';
 import { mergeRuns } from './mergeRuns.js';
 import { writeRun } from './nodeRunFile.js';
@@ -14,7 +14,10 @@ export interface PremergeOptions {
   readonly mergedPath: (index: number) => string;
 }
 
-/** `paths` are the runs to read. `created` is the subset that was produced by merging. */
+/**
+ * The result of premerging. `paths` lists the sorted run files to read, and `created` lists those
+ * of them that the merging produced.
+ */
 export interface PremergedRuns {
   readonly paths: readonly string[];
   readonly created: readonly string[];
@@ -28,7 +31,7 @@ export function premergeRuns(
   const paths = [...runs];
   const created = new Set<string>();
   for (let index = 0; paths.length > runsMax; index++) {
-    // Merge as few as necessary, because merged data is written an extra time.
+    // Merge as few runs as necessary, because merged data is written an extra time.
     const batch = paths.splice(0, Math.min(runsMax, paths.length - runsMax + 1));
     const path = mergedPath(index);
     writeRun(path, mergeRuns(batch.map(readRun), order));

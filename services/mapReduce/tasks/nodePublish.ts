@@ -12,8 +12,8 @@ import { syncFolder } from './nodeRunFile.js';
 export async function publish({ reduces }: Assignment, folder: JobFolder): Promise<void> {
   reduces.forEach((token, reduce) => {
     const output = folder.output(reduce);
-    // Check the output first: if another worker has just renamed the source to it, the source is
-    // gone.
+    // Check the output before the attempt's file. If another worker has just renamed that file to
+    // the output, the second check then finds it gone.
     if (existsSync(output) && existsSync(folder.attemptOutput(reduce, token))) {
       throw new Error(`${output} was created by another program and is not overwritten`);
     }

@@ -72,7 +72,7 @@ export class RunFile {
   }
 }
 
-/** Writes a temporary run, without syncing. */
+/** Writes sorted pairs to a temporary file, without syncing it. */
 export function writeRun(path: string, entries: Iterable<KeyValues>): void {
   const file = new RunFile(path);
   try {

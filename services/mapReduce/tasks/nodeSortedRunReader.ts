@@ -43,7 +43,7 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   try {
     for (let hasMore = true; hasMore; ) {
       hasMore = buffer.read();
-      // Do this even at the end of the input: lines that follow a long line may still be buffered.
+      // Take lines even at the end of the input: those after a long line may still be buffered.
       const text = buffer.takeThroughLast(lineEnd);
       for (let from = 0; from < text.length; ) {
         const end = text.indexOf('\n', from);
@@ -60,7 +60,7 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   }
 }
 
-/** Yields a line that exceeds the buffer. At least its key must be buffered. */
+/** Yields the entry for a line that is longer than the buffer. The key must already be buffered. */
 function* longLine(buffer: ReadBuffer): Generator<KeyValues> {
   const { key } = parsePairLine(buffer.takeThroughFirst(tab));
   let values: string | undefined;
@@ -70,7 +70,8 @@ function* longLine(buffer: ReadBuffer): Generator<KeyValues> {
       return (values ??= buffer.takeLine());
     },
   };
-  // From now on, unread `values` are an empty string, not the values of a later line.
+  // Skip the values if they were not read. A later read of `values` then gives an empty string, not
+  // the values of another line.
   values ??= buffer.skipLine();
 }
 

@@ -11,13 +11,16 @@ const lineBytesMax = 128 * 1024 * 1024;
 
 const lineEnd = 10;
 
-/** A split whose `name` is the file's path. */
+/** An input split with an optional display name. Its `name` is the file's path. */
 export interface TitledSplit extends Split {
   /** The file's name in error messages. Default: its path. */
   readonly title?: string | undefined;
 }
 
-/** Returns the split's text, or undefined if it is not the first split and no line starts in it. */
+/**
+ * Returns the text of the lines that start in the split. Returns undefined if there are none,
+ * except for a file's first split.
+ */
 export async function readSplit(split: TitledSplit): Promise<string | undefined> {
   const { name, from, to, title = name } = split;
   const file = await open(name, 'r');

@@ -20,7 +20,7 @@ export interface SplitLinesOptions {
   /** The split, whose `name` is the file's path. */
   readonly split: TitledSplit;
   readonly leftOut: readonly ByteRange[];
-  /** Set to each line before that line is yielded. */
+  /** The tracker of the current record. It is set to each line before that line is yielded. */
   readonly record: CurrentRecord;
   /** The file's offset within a task that has several files, in bytes. Default: 0. */
   readonly offset?: number | undefined;
@@ -48,7 +48,9 @@ export class SplitLines implements Iterable<string> {
     }
   }
 
-  /** Whether the split lies entirely inside an earlier line. False for an empty file. */
+  /**
+   * Whether the split lies entirely inside a line that starts before it. False for an empty file.
+   */
   get isInsideLine(): boolean {
     return this.#firstLineOffset === undefined;
   }

@@ -16,7 +16,7 @@ const bytesMaxDefault = 64 * 1024 * 1024;
 
 export interface PerformOptions {
   readonly jobName: string;
-  /** Default: 64 MiB. */
+  /** The approximate size of the buffer for pairs, in bytes. Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
   /** Reports the current record to the parent process, in case this process dies on it. */
   readonly lastGasp?: LastGasp | undefined;

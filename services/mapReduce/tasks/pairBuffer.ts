@@ -8,7 +8,7 @@ import type { Json, MapReduceApp } from '../job/app.js';
 import { type KeyValues, keyOrder } from './pairLine.js';
 import { ValueChains } from './valueChains.js';
 
-/** One sorted, possibly empty, run per partition. */
+/** The sorted pairs of each partition. A partition may have none. */
 export type Runs = readonly Iterable<KeyValues>[];
 
 export interface PairBufferOptions {
@@ -17,7 +17,7 @@ export interface PairBufferOptions {
   readonly parts: number;
   /** The approximate size at which the buffer spills, in bytes. */
   readonly bytesMax: number;
-  /** Receives the spilled runs, which are valid only until it returns. */
+  /** Receives the sorted pairs when the buffer spills. They are valid only during the call. */
   readonly spill: (runs: Runs) => void;
   /** Called after a spill, when the spilled pairs have become garbage. */
   readonly onSpilled?: () => void;

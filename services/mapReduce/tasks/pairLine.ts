@@ -11,7 +11,10 @@ export interface KeyValues {
   readonly values: string;
 }
 
-/** Keys that need quoting: with control characters, lone surrogates or a leading quote. */
+/**
+ * Matches keys that need quoting: those with control characters, lone surrogates or a leading
+ * quote.
+ */
 const needsQuoting = /^"|[\p{Cc}\p{Cs}]/u;
 
 /** Formats an entry as a line, including the newline. */
@@ -39,7 +42,7 @@ export function valuesOf({ key, values }: KeyValues): readonly Json[] {
     const parsed = JSON.parse(`[${values}]`) as Json[];
     if (parsed.length > 0) return parsed;
   } catch {
-    // Reported below.
+    // The error is thrown below.
   }
   throw invalidPairError(`${key}\t${values}`);
 }

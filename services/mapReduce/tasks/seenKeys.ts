@@ -3,7 +3,10 @@
  * key must be adjacent, or the key would get two results.
  */
 
-/** The size of each of the two generations of remembered keys, in characters. */
+/**
+ * Keys are remembered in two sets, the latest and the one before. This is the default size limit of
+ * each set, in characters.
+ */
 const lengthMaxDefault = 8 * 1024 * 1024;
 /** The estimated overhead per key, in characters. */
 const keyOverhead = 48;
@@ -19,9 +22,9 @@ export class SeenKeys {
   }
 
   /**
-   * Records the start of a key's lines. Throws if the key has occurred before. Only the last few
-   * hundred thousand keys are remembered. That suffices for the mistakes of a locale-aware sort,
-   * which leaves far fewer keys between two equal ones.
+   * Records that the lines of a key begin. Throws if the key has occurred before. Only the last few
+   * hundred thousand keys are remembered. That is enough to catch a locale-aware sort, which can
+   * separate equal keys, but only by far fewer keys than that.
    */
   add(key: string): void {
     if (this.#latest.has(key) || this.#earlier.has(key)) throw repeatedKeyError(key);

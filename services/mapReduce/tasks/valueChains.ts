@@ -34,7 +34,10 @@ const freeChunks: Chunk[] = [];
 export class ValueChains {
   readonly #chunks: Chunk[] = [];
   readonly #encoder = new TextEncoder();
-  /** Builds the text of a batch. It is empty between batches, so all readers can share it. */
+  /**
+   * Builds the text of one batch of values. It is empty between batches, so all readers can share
+   * it.
+   */
   readonly #text = new TextBuilder();
   /** The address of the next record, in words. */
   #end = 0;
