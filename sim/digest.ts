@@ -18,7 +18,7 @@ export class Digest {
     for (let i = 0; i < text.length; i++) this.add(text.charCodeAt(i));
   }
 
-  /** 16 hexadecimal digits. */
+  /** Returns the hash as 16 hexadecimal digits. */
   toString(): string {
     const hex = (x: number) => (x >>> 0).toString(16).padStart(8, '0');
     return hex(this.#a) + hex(this.#b);

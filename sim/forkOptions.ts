@@ -1,4 +1,4 @@
-/** The options in which a fork may differ from its original run. */
+/** The options that may differ between a simulation run and a fork that branches off from it. */
 import type { SimulationOptions } from './simulationOptions.js';
 
 export interface ForkOptions

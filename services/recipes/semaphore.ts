@@ -27,10 +27,10 @@ export interface Holder extends Waiter {
 }
 
 export interface SemaphoreContext {
-  /** The token of the last grant; 0 before the first. */
+  /** The fencing token of the most recent grant, or 0 if no permit has been granted yet. */
   readonly lastToken: number;
   readonly holders: readonly Holder[];
-  /** In FIFO order. Empty while a permit is free. */
+  /** The waiting clients, in FIFO order. The queue is empty while a permit is free. */
   readonly waiters: readonly Waiter[];
 }
 
@@ -43,7 +43,7 @@ export type SemaphoreEvent =
       readonly leaseMs: number;
       readonly mayWait: boolean;
     }
-  /** Renews a grant. An expired grant stays expired. */
+  /** Renews the lease on a granted permit. A lease that has expired cannot be renewed. */
   | {
       readonly type: 'renew';
       readonly claim: string;

@@ -19,7 +19,7 @@ export interface ShardController {
   query(number: number): Promise<ShardConfiguration | undefined>;
 }
 
-/** Creates a client for the controller that `logic` addresses. */
+/** Creates a client for the shard controller instance that the actor logic `logic` refers to. */
 export function shardsOf(logic: ReplicatedLogic<ReturnType<typeof shards>>): ShardController {
   const change = async (event: ShardsEvent) => (await logic.execute(event)).snapshot.context.latest;
   async function query(): Promise<ShardConfiguration>;

@@ -16,7 +16,7 @@ import {
 } from './state/instance.js';
 import type { InstanceStore } from './state/instanceStore.js';
 
-/** An activity failed, and its machine has no `onError` for it. */
+/** The error for an activity that failed when its machine has no `onError` for it. */
 export class UnhandledActivityError extends Error {}
 
 export interface FailureCause {
@@ -26,7 +26,10 @@ export interface FailureCause {
   readonly activity: Activity | undefined;
 }
 
-/** Returns the failed instance. The event's timer or activity must already be removed from it. */
+/**
+ * Returns a copy of the instance that is marked as failed. The caller must already have removed the
+ * timer or activity that produced the event.
+ */
 export function markFailed(instance: Instance, { event, error, activity }: FailureCause): Instance {
   const { timers, activities } = instance;
   const { error: _, ...state } = parseState(instance.text);

@@ -148,7 +148,8 @@ export class HostedMachine {
     switch (type) {
       case builtInActionTypes.assign:
       case builtInActionTypes.enqueueActions:
-      // An activity ends with its state, which `#activeInvocations` detects.
+      // Nothing to do: an activity ends when its state is exited, and `#activeInvocations` detects
+      // that.
       case builtInActionTypes.stopChild:
         return;
       case builtInActionTypes.spawnChild:
@@ -213,7 +214,7 @@ function isolatedCopy(machine: AnyStateMachine): AnyStateMachine {
 export type TimerCommand =
   | {
       readonly type: 'arm';
-      /** Undefined if the timer cannot be cancelled. */
+      /** The id by which the timer is cancelled. Undefined if it cannot be cancelled. */
       readonly id: string | undefined;
       readonly delayMs: number;
       readonly event: Packed;
@@ -227,14 +228,15 @@ export interface StepResult {
   readonly timers: readonly TimerCommand[];
   /** The ids of all activities that the active states invoke. */
   readonly invocations: readonly string[];
-  /** The subset of those activities that this step started. */
+  /** The activities among `invocations` that this step started. */
   readonly started: readonly StartedActivity[];
 }
 
 export type StartedActivity = Omit<Activity, 'number' | 'claim'>;
 
 /**
- * Limits how many kinds of step the check remembers: clients may send any number of event types.
+ * How many kinds of step the determinism check remembers. A limit is needed because clients may
+ * send any number of event types.
  */
 const checkedKindsMax = 1_000;
 
@@ -248,7 +250,10 @@ type Step = () => StepResult | undefined;
 class DeterminismCheck {
   readonly #checkedKinds = new Set<string>();
 
-  /** Runs `step`, and again if `kind` has not passed this check yet. Throws if results differ. */
+  /**
+   * Runs `step`. If no step of this `kind` has passed the check yet, runs it a second time and
+   * throws if the two results differ.
+   */
   run(kind: string, step: Step, prepareRepeat: () => Step): StepResult | undefined {
     if (this.#checkedKinds.has(kind) || this.#checkedKinds.size >= checkedKindsMax) return step();
     // Prepare the repeat first, because the step may mutate its input.

@@ -47,7 +47,10 @@ import {
 } from './upgrade.js';
 import { type StepContext, seedOf } from './validation/stepContext.js';
 
-/** The read side of the instances: their states in the log's version of the machines. */
+/**
+ * Provides read access to the instances. States are returned in the version of the machines that
+ * the log currently uses.
+ */
 export class InstanceViews {
   readonly watchers = new Watchers();
   readonly #releases: Releases;
@@ -78,7 +81,7 @@ export class InstanceViews {
     return this.#releases.get(this.#store.release || fallbackVersion);
   }
 
-  /** Tags a response with the log's version of the machines. */
+  /** The tag for responses, which says which version of the machines the log uses. */
   get releaseTag(): ReleaseTag {
     const { release } = this.#store;
     return release > 1 ? { release } : {};
@@ -95,7 +98,10 @@ export class InstanceViews {
     return { version, state, emitted: [], ...this.releaseTag };
   }
 
-  /** Counts, in one batch of pages, the instances whose states the new version cannot resolve. */
+  /**
+   * Counts the instances whose state the new version cannot resolve. Each call scans one batch of
+   * the instance table, starting at `page`.
+   */
   checkUpgrade({ upgrade, page }: UpgradeQuery): UpgradeCheckResult {
     const { version, release, table } = this.#store;
     if (upgrade <= release) return { unfit: {}, version };
@@ -111,7 +117,8 @@ export class InstanceViews {
   /** Throws if any instance that has changed since version `since` cannot be upgraded. */
   assertUpgradable(upgrade: number, since: number): void {
     const { rules, table } = this.#store;
-    // Servers of the first release (rules 1) lack this check, and all servers must agree.
+    // Skip the check under rules 1: servers of this package's first release lack it, and all
+    // servers must reach the same result.
     if (rules === 1) return;
     const changed = function* () {
       for (const instance of table.instances()) if (instance.version > since) yield instance;
@@ -135,8 +142,8 @@ export class InstanceViews {
   }
 
   /**
-   * The state to send to watchers. A failed migration becomes an error state, because a watcher
-   * must not interrupt `apply`.
+   * Returns the state to send to watchers. If the migration fails, returns an error state instead
+   * of throwing, because a watcher must not interrupt `apply`.
    */
   #stateForWatchers(instance: Instance): PackedState {
     try {
@@ -181,7 +188,8 @@ export class InstanceSteps extends InstanceViews {
     const { machine, key } = resolveAddress(command, release.machines);
     const event = unpackEvent(command);
     const address = addressOf(machine.name, key);
-    // This instance's overdue timers fire before the event, even beyond the per-entry limit.
+    // Fire this instance's overdue timers before the event, even if that exceeds the limit on
+    // timers per log entry.
     this.#fireInstanceTimers(address, logTimeMs);
     const stepContext = this.stepContext(logTimeMs, seedOf(index, address));
     const instance = this.store.get(address);
@@ -309,13 +317,14 @@ export class InstanceSteps extends InstanceViews {
   }
 
   /**
-   * Applies the event of a timer or activity that the caller has removed. Errors go to watchers.
+   * Applies the event from a timer or an activity, which the caller has already removed from the
+   * instance. If the machine throws, the error is reported to watchers.
    */
   #applyInternalEvent(instance: Instance, event: EventObject, source: EventSource): void {
     const { at: logTimeMs, number, activity } = source;
     const { address } = instance;
     const { lastNumber } = this.store;
-    // Outside the `try`: a server that lacks this version must stop, not reject the event.
+    // Get the version outside the `try`. A server that lacks it must stop, not reject the event.
     const release = this.release();
     try {
       const stepContext = this.stepContext(logTimeMs, seedOf(-number, address));

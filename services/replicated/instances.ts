@@ -59,7 +59,7 @@ import type { UpgradeQuery } from './upgrade.js';
 
 /** Options for hosting instances. They must be identical on every server. */
 export interface InstancesOptions extends InstanceStepsOptions {
-  /** Interval between comparisons of the servers' state digests while the state changes. */
+  /** How often the servers compare their state digests while the state is changing, in ms. */
   readonly compareEveryMs: number;
   /** Runs activities. The default awaits their promises. */
   readonly doWork?: ActivityExecutor | undefined;
@@ -80,7 +80,7 @@ export class Instances implements InstancesStateMachine, Watchable {
   #onFailure: (failed: FailedInstance) => void = () => {};
   /** True while applying entries that this server may have applied before it restarted. */
   #isReplaying = false;
-  /** Set only while this server is the leader. */
+  /** The leader's activity runner and state checks. Set only while this server is the leader. */
   #leaderTasks: { readonly runner: ActivityRunner; readonly checks: StateChecks } | undefined;
 
   constructor(options: InstancesOptions) {
@@ -228,7 +228,8 @@ export class Instances implements InstancesStateMachine, Watchable {
         this.#steps.settle(command, logTimeMs);
         return undefined;
       case 'check':
-        // Skip during replay: the machines may have been fixed since the digest was recorded.
+        // Skip the comparison during replay, because the machines' code may have been fixed since
+        // the digest was recorded.
         if (!this.#isReplaying) assertSameDigest(this.#digests, command, term);
         return undefined;
       case 'upgrade':
@@ -255,7 +256,7 @@ export class Instances implements InstancesStateMachine, Watchable {
     return this.#steps.retry(instance, index, logTimeMs);
   }
 
-  /** Starts a claimed activity if this server is the leader, and so the claim's owner. */
+  /** Starts a claimed activity if this server is the leader. The leader owns the claim. */
   #startClaimed({ instance, activity }: PendingActivity): void {
     if (this.#leaderTasks === undefined) return;
     const { number, source, input, claim } = activity;

@@ -31,13 +31,17 @@ const format = 'raftchart instances';
 const formatVersion = 1;
 const chunkLength = 64 * 1024;
 /**
- * The maximum bytes per line. It is mostly for timers, whose events can be as large as commands.
+ * The maximum length of a line, in bytes. It is this high mainly because of timers, whose events
+ * can be as large as commands.
  */
 const lineBytesMax = 512 * 1024 * 1024;
 
 const encoder = new TextEncoder();
 
-/** Serializes lazily, as the chunks are pulled. A large instance makes its chunk longer. */
+/**
+ * Serializes the instances lazily, as the caller pulls chunks. A chunk that holds a large instance
+ * is longer than usual.
+ */
 export function writeInstancesSnapshot(view: FrozenInstanceStore): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => chunks(view) };
 }
@@ -62,7 +66,7 @@ function* lines(store: FrozenInstanceStore): Generator<string> {
   yield `${JSON.stringify({ digest: formatDigest(table.digest) })}\n`;
 }
 
-/** The part of a line before the tab: the instance's header, plus its failure reason if any. */
+/** Returns the part of an instance's line before the tab: its header and any failure reason. */
 function linePrefix(instance: Instance): string {
   const header = serializeHeader(instance);
   if (instance.reason === undefined) return header;
@@ -82,7 +86,10 @@ export class UnreadableSnapshot extends Error {
   }
 }
 
-/** Restores a snapshot from chunks of any size. After an error, every call throws it again. */
+/**
+ * Restores a snapshot from chunks of any size. Once a call has thrown an error, every later call
+ * throws the same error.
+ */
 export class InstancesSnapshotReader implements IncrementalRestore {
   readonly #releases: Releases;
   readonly #onRestored: (store: InstanceStore) => void;

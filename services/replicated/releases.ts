@@ -17,7 +17,7 @@ export interface OldInstance {
   readonly key: string;
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   readonly value: StateValue;
-  /** The context in that version's shape. */
+  /** The instance's context, in the shape that the earlier version used. */
   readonly context: any;
   readonly output?: unknown;
   readonly error?: unknown;
@@ -33,10 +33,10 @@ export interface OldInstance {
 export type Migrate = (old: OldInstance, from: number) => OldInstance;
 
 export interface MachineRelease {
-  /** 1 or higher. */
+  /** The version number, which is 1 or higher. */
   readonly version: number;
   readonly machines: ReadonlyMap<string, HostedMachine>;
-  /** If undefined, states are used unchanged. */
+  /** Converts the states of earlier versions. If undefined, they are used unchanged. */
   readonly migrate: Migrate | undefined;
   /** The `traps` option of `replicate`; see `areTrapsEnabled`. */
   readonly traps: boolean | undefined;
@@ -60,7 +60,7 @@ export class Releases {
     return this.#byVersion.has(version);
   }
 
-  /** Returns a version. Throws {@link CannotApply} if this server lacks it. */
+  /** Returns the machines of this version. Throws {@link CannotApply} if this server lacks them. */
   get(version: number): MachineRelease {
     const release = this.#byVersion.get(version);
     if (release !== undefined) return release;

@@ -260,7 +260,7 @@ function missingInputFields(hostWithInput: HostWithInput): readonly string[] {
   try {
     hostWithInput(input).begin('a key', { at: now(), seed: 0 });
   } catch {
-    // Expected: the first dry run threw too.
+    // An error is expected here, because the first dry run threw too.
   }
   return [...fields];
 }

@@ -91,7 +91,7 @@ export interface ReplicatedLogicOptions {
   readonly key: string;
   /** The version of the machines that this process has, with its migration function. */
   readonly release: Omit<MachineRelease, 'machines'>;
-  /** Default: the connection's clock, or else the system clock. */
+  /** The clock to use. Default: the connection's clock, or else the system clock. */
   readonly clock?: Clock;
 }
 
@@ -118,7 +118,10 @@ type ActorSelf = AnyActorScope['self'];
 class InstanceProxy {
   readonly #options: ReplicatedLogicOptions;
   readonly #clock: Clock;
-  /** One subscription per actor: actors share this logic, and React restarts them on remount. */
+  /**
+   * The subscription of each actor. They are kept per actor because several actors may share this
+   * logic, and React restarts an actor when its component remounts.
+   */
   readonly #subscriptions = new WeakMap<ActorSelf, Unsubscribe>();
   readonly #sendQueue = new SendQueue();
   /** The version that the last `retry` or `forget` produced. Older updates are ignored. */
@@ -203,7 +206,9 @@ class InstanceProxy {
     return after;
   }
 
-  /** The snapshot for an instance that was removed before this actor saw its final state. */
+  /**
+   * Builds the snapshot to show if the instance was removed before this actor saw its final state.
+   */
   #removedSnapshot(before: AnyMachineSnapshot): AnyMachineSnapshot {
     const { hosted, key } = this.#options;
     const error = new Error(
@@ -249,7 +254,8 @@ class InstanceProxy {
     const { connection } = this.#options;
     const follower: Subscriber = {
       onUpdate: (update) => {
-        // A lagging server may still report the failure that `retry` or `forget` resolved.
+        // Ignore older updates: a lagging server may still report a failure that `retry` or
+        // `forget` has already resolved.
         if (update.version < this.#versionMin) return;
         self.send({ type: 'xstate.replicated.updated', update } as never);
       },

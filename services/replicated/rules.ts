@@ -38,7 +38,7 @@ export function decodeRelease(encoded: number): ReleaseAndRules {
   return { release: encoded % versionsMax, rules: Math.floor(encoded / versionsMax) + 1 };
 }
 
-/** Poll interval at which the leader checks whether all servers support the newest rules. */
+/** How often the leader checks whether all servers support the newest rules, in ms. */
 const featureLevelPollMs = 250;
 
 /**
@@ -55,9 +55,9 @@ export function rulesUpgradeCommand(
 }
 
 /**
- * Polls the cluster's feature level during leadership and proposes the newest rules when it allows
- * them: a server may connect after the election, or restart with newer code. Returns a function
- * that stops polling.
+ * While this server leads, polls the cluster's feature level and proposes the newest rules once
+ * that level allows them. Polling is needed because a server may connect after the election, or
+ * restart with newer code. Returns a function that stops the polling.
  */
 export function adoptNewestRules(
   leaderContext: Office<SystemCommand>,

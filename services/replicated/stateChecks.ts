@@ -84,7 +84,10 @@ export class RecentDigests {
     this.#lastIndex = index;
   }
 
-  /** Returns undefined if the index is too old, precedes a snapshot, or is not a command. */
+  /**
+   * Returns the digest after the command at `index`. Returns undefined if the index is too old,
+   * precedes a snapshot, or is not that of a command.
+   */
   get(index: number): StateDigest | undefined {
     const slot = index % this.#indexes.length;
     if (index === 0 || this.#indexes[slot] !== index) return undefined;

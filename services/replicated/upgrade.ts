@@ -1,4 +1,7 @@
-/** Upgrades the log to a new version of the machines, if it can resolve every instance's state. */
+/**
+ * Upgrades the log to a new version of the machines, provided that the new version can resolve the
+ * state of every instance.
+ */
 
 import type { CallOptions } from '../../actors/client/asyncClient.js';
 import { RaftError } from '../../actors/raftError.js';
@@ -8,10 +11,13 @@ import { type MachineRelease, migrateState } from './releases.js';
 import { type Instance, parseAddress } from './state/instance.js';
 import type { StepContext } from './validation/stepContext.js';
 
-/** Counts the instances that are incompatible with an upgrade, a few pages at a time. */
+/**
+ * A query that counts the instances that are incompatible with an upgrade. Each query scans a few
+ * pages of the instance table.
+ */
 export interface UpgradeQuery {
   readonly upgrade: number;
-  /** The first page: 0, or `next` of the previous response. */
+  /** The page of the instance table to start at: 0, or `next` from the previous response. */
   readonly page: number;
 }
 
@@ -19,7 +25,7 @@ export interface UpgradeCheckResult {
   readonly unfit: IncompatibleCounts;
   /** The number of the last change to any instance at the time of this response. */
   readonly version: number;
-  /** The next page; absent after the last one. */
+  /** The page at which the next query starts. Absent once the whole table has been scanned. */
   readonly next?: number;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Sets of shards as ranges, and their even assignment to groups. As ranges, 16,384 shards take no
- * more space than ten. All functions are pure, so every server computes the same assignment.
+ * Represents sets of shards as ranges, and assigns them evenly to groups. As ranges, 16,384 shards
+ * take no more space than ten. All functions are pure, so every server computes the same
+ * assignment.
  */
 
 /** A contiguous range of shards. Both ends are inclusive. */
@@ -104,7 +105,10 @@ export function reassignRange(
   return coalesceRanges([...subtractRange(ranges, moved), moved]);
 }
 
-/** Each group's quota of shards. The remainder goes to the groups that already own the most. */
+/**
+ * Returns how many shards each group should own. If the shards do not divide evenly, the extra ones
+ * go to the groups that already own the most.
+ */
 function shardQuotas(
   counts: ReadonlyMap<string, number>,
   groups: readonly string[],

@@ -44,8 +44,8 @@ export interface Shardable<C, R, Q = never, A = never>
   give(shards: Shards, from: Uint8Array | undefined, bytesMax: number): ShardPiece;
   /**
    * Returns the last shard of the longest prefix of `shards` that holds about `bytesMax` bytes.
-   * Moves then take equally long even if shard sizes vary. If absent, moves are sized by shard
-   * count.
+   * This lets all moves take about equally long, even if shard sizes vary. If this method is
+   * absent, moves are sized by their number of shards.
    */
   fit?(shards: Shards, bytesMax: number): number;
   /**
@@ -60,8 +60,9 @@ export interface Shardable<C, R, Q = never, A = never>
    */
   onlyReads?(command: C): boolean;
   /**
-   * Registers a listener; called only once. When time alone changes shards, such as by expiry, the
-   * machine must pass them to the listener during the call that advances the time.
+   * Registers a listener for shards that change only because time passes, for example when data
+   * expires. The machine must pass such shards to the listener during the call that advances the
+   * time. This method is called only once.
    */
   whenAged?(listener: (shards: Shards) => void): void;
   /**

@@ -4,13 +4,16 @@ import type { Shardable } from '../shardable/shardable.js';
 
 export interface ShardReducer<S, C, R> {
   readonly shardCount: number;
-  /** The shard that a command accesses. A query is a shard number. */
+  /** Returns the shard that a command accesses. A query needs no mapping: it is a shard number. */
   shardOf(command: C): number;
   /** The initial state of every shard. Must be JSON-serializable, and is never mutated. */
   readonly initial: S;
   /** Returns the shard's next state and the command's result. Must not mutate its arguments. */
   apply(state: S, command: C): { state: S; result: R };
-  /** Precondition in a transaction: return a result to abort it, or undefined to allow it. */
+  /**
+   * Checks a command's precondition in a transaction. Return a result to abort the transaction, or
+   * undefined to allow the command.
+   */
   refuses?(state: S, command: C): R | undefined;
 }
 
@@ -35,7 +38,7 @@ export function fromShardReducer<S, C, R>(
       },
       refuses: (command) => reducer.refuses?.(stateOf(shardOf(command)), command),
       query: stateOf,
-      // One chunk per shard.
+      // Each chunk holds the state of exactly one shard.
       give({ first, last }, from) {
         const shard = from?.length === undefined ? first : (jsonCodec.decode(from) as number);
         const piece = jsonCodec.encode([...states].filter(([candidate]) => candidate === shard));

@@ -1,4 +1,7 @@
-/** A group's replicated sharding metadata: its shard table, plan and Redis front-end addresses. */
+/**
+ * Holds a group's replicated sharding metadata: its shard table, the shard plan, and the addresses
+ * of its Redis front ends.
+ */
 import { HostedMachine } from '../replicated/hostedMachine.js';
 import { pack } from '../replicated/packing/pack.js';
 import type { PackedState } from '../replicated/packing/packedState.js';

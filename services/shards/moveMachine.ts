@@ -34,9 +34,9 @@ export const moveMachine = setup({
     beginAnew: assign({ pieces: 0 }),
     countPiece: assign({ pieces: ({ context }) => context.pieces + 1 }),
     noteVerdict: assign({ isTaken: ({ event }) => event.type === 'taken' }),
-    /** Reads the next chunk and stages it at the destination, unless it is the last. */
+    /** Reads the next chunk and, unless it is the last one, stages it at the destination. */
     stage: () => {},
-    /** Sends the last chunk and asks the destination to decide. */
+    /** Sends the last chunk, and asks the destination to accept or reject the move. */
     askToDecide: () => {},
     /** Records the decision in the source group's log. */
     end: () => {},

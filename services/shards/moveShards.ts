@@ -14,7 +14,7 @@ export interface ShardConnection<C> {
 export interface MoveShardsOptions<C> {
   /** The codec that was passed to `sharded`. */
   readonly codec?: ShardCodec<C, any> | undefined;
-  /** Aborts the wait. The move itself continues. */
+  /** Aborting this signal ends the wait for the move. The move itself continues. */
   readonly signal?: AbortSignal | undefined;
   /** Defaults to the system clock. */
   readonly clock?: Clock | undefined;

@@ -49,14 +49,14 @@ export class MoveWindow {
   /** The total size of all moves in flight. */
   #window: number;
   /**
-   * The minimum observed latencies of a local commit and of a destination response, in ms. Recent
-   * latencies would be a bad baseline: they include the delay that moves cause, so moves would keep
-   * growing.
+   * The lowest latencies observed so far for a local commit and for a response from the
+   * destination, in ms. Recent latencies would be a bad baseline: they include the delay that the
+   * moves themselves cause, so the moves would keep growing.
    */
   #minCommitMs = Number.POSITIVE_INFINITY;
   #minResponseMs = Number.POSITIVE_INFINITY;
 
-  /** Without `fit`, sizes are measured in shards. */
+  /** `fit` measures shards in bytes. Without it, the size of a move is its number of shards. */
   constructor(fit: FitShards | undefined) {
     this.#fit = fit;
     this.#limits = fit === undefined ? countLimits : byteLimits;

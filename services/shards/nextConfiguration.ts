@@ -23,7 +23,7 @@ import type { ShardStatus } from './shardStatus.js';
 
 export type ShardsEvent =
   | { readonly type: 'join'; readonly groups: ShardGroups }
-  /** The groups' shards are reassigned to the others. A group may join again later. */
+  /** Removes groups from the plan and reassigns their shards. A group may join again later. */
   | { readonly type: 'leave'; readonly groups: readonly string[] }
   /** Assigns shards to a group, until the next join or leave rebalances the plan. */
   | (Shards & { readonly type: 'move'; readonly group: string })
@@ -39,9 +39,15 @@ export type ShardsEvent =
       readonly seeking: number;
       readonly has: Readonly<Record<string, Pick<ShardStatus, 'owned' | 'open'>>>;
     }
-  /** These leaving groups are drained: they own no shards, and none is in flight to them. */
+  /**
+   * Reports that these leaving groups are drained: they own no shards, and no shard is on its way
+   * to them.
+   */
   | { readonly type: 'emptied'; readonly groups: readonly string[] }
-  /** Merges a configuration that a lost planner broadcast and its successor missed. */
+  /**
+   * Merges in a configuration that the previous planner broadcast before it was lost, and that the
+   * new planner never received.
+   */
   | { readonly type: 'learn'; readonly configuration: ShardConfiguration };
 
 /** The maximum number of groups. */

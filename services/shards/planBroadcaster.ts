@@ -74,7 +74,7 @@ export class PlanBroadcaster<C> {
     this.#isAwaitingResponses = this.#plan !== undefined;
     if (this.#plan === undefined) return;
     for (const group of this.#recipients()) this.#sendPlan(group, backoffMinMs);
-    // There may be no other group to wait for.
+    // Evaluate the reports right away, because there may be no other group to wait for.
     this.#schedule(0, () => this.#evaluateReports());
     this.#schedule(broadcastTimeoutMs, () => {
       this.#isAwaitingResponses = false;
@@ -101,8 +101,8 @@ export class PlanBroadcaster<C> {
   }
 
   /**
-   * The groups to send the plan to. Includes lost groups, so that a returning one learns it was
-   * declared lost.
+   * Returns the groups to send the plan to. Lost groups are included, so that one that comes back
+   * learns that it was declared lost.
    */
   #recipients(): readonly string[] {
     return [...this.#otherMembers(), ...Object.keys(this.#plan?.lost ?? {})];

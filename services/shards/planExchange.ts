@@ -1,4 +1,7 @@
-/** Exchanges plans between group leaders: each responds with its status and its newest plan. */
+/**
+ * Exchanges shard plans between the leaders of groups. A group that is sent a plan responds with
+ * its status and with the newest plan that it knows.
+ */
 import type { Office } from '../../actors/applying/leaderContext.js';
 import type { ShardCodec } from './shardCodec.js';
 import { type ShardConfiguration, supersedes } from './shardConfiguration.js';
@@ -53,7 +56,10 @@ export class PlanExchange<C> {
       .then(onResult, () => onStatus());
   }
 
-  /** Whether a group kept the old planner's plan, because the new planner had missed part of it. */
+  /**
+   * Whether another group has kept the old planner's plan instead of ours, because the new planner
+   * had missed some of the old planner's changes.
+   */
   #rejectsTakeover(theirs: ShardConfiguration, ours: ShardConfiguration): boolean {
     return (theirs.takeovers?.length ?? 0) < (ours.takeovers?.length ?? 0);
   }

@@ -56,7 +56,9 @@ export class Rebalancer<C> {
     if (this.#streams.size === 0) this.#windows.clear();
   }
 
-  /** Starts as many parallel streams to a destination as its window allows. */
+  /**
+   * Starts as many parallel streams of moves to a destination as its flow-control window allows.
+   */
   #startStreams(destination: string): void {
     const { machine } = this.#options;
     const moveWindow = this.#windows.get(destination) ?? new MoveWindow(machine.fit?.bind(machine));
@@ -85,7 +87,9 @@ export class Rebalancer<C> {
     this.#streams.clear();
   }
 
-  /** The owned shards that the plan assigns elsewhere and that are not in flight. */
+  /**
+   * Returns this group's shards that the plan assigns to other groups and that are not moving yet.
+   */
   #shardsToMove(): readonly ShardRange[] {
     const { group, status, mayBegin } = this.#options;
     const { owned, open, plan } = status();
@@ -102,7 +106,10 @@ export class Rebalancer<C> {
 interface MoveStreamOptions<C> extends RebalancerOptions<C> {
   readonly destination: string;
   readonly moveWindow: MoveWindow;
-  /** Returns the next shards for the destination, or undefined if none are due or allowed. */
+  /**
+   * Returns the next shards to move to the destination. Returns undefined if there are none, or if
+   * no move may start now.
+   */
   readonly nextShards: () => ShardRange | undefined;
   readonly proposed: Set<Shards>;
   readonly onEnded: () => void;
@@ -152,7 +159,10 @@ class MoveStream<C> {
     this.#finishMove(inFlight, !owned.some((ownedRange) => overlap(ownedRange, inFlight.shards)));
   }
 
-  /** Lets the next move start while the entry that ends this one is being committed. */
+  /**
+   * Receives the destination's decision. The next move can then start while the entry that ends
+   * this move is still being committed.
+   */
   onDecided(shards: Shards, isTaken: boolean): void {
     const inFlight = this.#inFlight;
     if (inFlight === undefined || !overlap(inFlight.shards, shards)) return;

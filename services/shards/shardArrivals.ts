@@ -1,16 +1,17 @@
 /**
- * The destination's state for incoming moves: staged chunks and decisions. A decision is kept until
- * the source's low watermark passes it, which makes late and duplicate commands harmless.
+ * Holds the destination group's state for incoming moves: the staged chunks and its decision to
+ * accept or reject each move. A decision is kept until the source reports, through its low
+ * watermark, that the move has ended. Late and duplicate commands are therefore harmless.
  */
 import type { ShardOrderOf, ShardVerdict } from './shardOrder.js';
 
 interface Source {
   /**
-   * The source's incarnation: how often it has left and been drained. A later incarnation may be a
-   * new group with the same name.
+   * The source group's incarnation number: how many times it has left the plan and been drained of
+   * shards. A later incarnation may be a new group with the same name.
    */
   life: number;
-  /** Low watermark: moves with lower ids have ended. */
+  /** The source's low watermark: all of its moves with lower ids have ended. */
   floor: number;
   readonly decided: Map<number, 'taken' | 'refused'>;
   readonly staged: Map<number, StagedAttempt>;
@@ -22,7 +23,7 @@ interface StagedAttempt {
   readonly pieces: Map<number, Uint8Array>;
 }
 
-/** The state for one source group in snapshots. */
+/** The state of the incoming moves from one source group, as stored in snapshots. */
 export interface PackedArrivals {
   readonly group: string;
   readonly life?: number;
@@ -77,7 +78,10 @@ export class ShardArrivals {
     return { verdict: 'staged' };
   }
 
-  /** Decides a move, at most once. `take` installs the chunks and returns whether it accepted. */
+  /**
+   * Accepts or rejects a move, at most once. `take` tries to install the chunks, and returns
+   * whether the shards were accepted.
+   */
   decide(
     command: ShardOrderOf<'decide'>,
     take: (pieces: Iterable<Uint8Array>) => boolean,

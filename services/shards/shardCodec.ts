@@ -1,4 +1,4 @@
-/** The encoding of sharding's control commands and their results. */
+/** Encodes and decodes the control commands of the sharding protocol, and their results. */
 
 import { jsonReadingsCodec, type ReadingsCodec } from '../transactions/readingsCodec.js';
 import { jsonTransactionCodec, type TransactionCodec } from '../transactions/transactionCodec.js';

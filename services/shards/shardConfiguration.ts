@@ -13,7 +13,10 @@ export interface ShardConfiguration {
   readonly ranges: readonly ShardRange[];
   /** The group whose log holds the plan. Absent if a standalone controller holds it. */
   readonly planner?: string;
-  /** The previous planner, if it left with this configuration. It broadcasts the handover. */
+  /**
+   * The previous planner group, if it left in this configuration. That group broadcasts the
+   * handover to the others.
+   */
   readonly passedOnBy?: string;
   /** Groups that have left but may still own shards that have not migrated yet. */
   readonly leaving?: ShardGroups;
@@ -25,18 +28,19 @@ export interface ShardConfiguration {
    */
   readonly seeking?: number;
   /**
-   * The recovered owners of the lost groups' shards, as of configuration `number`. A shard in
-   * flight to a lost group returns to its source. A shard that no survivor has restarts empty.
+   * The result of the last recovery from lost groups: the new owners of their shards, as of
+   * configuration `number`. A shard in flight to a lost group returns to its source. A shard that
+   * no surviving group has restarts empty.
    */
   readonly anew?: { readonly number: number; readonly ranges: readonly ShardRange[] };
   /**
-   * Each group's incarnation: how often a group of this name has left and been drained. A group
-   * that rejoins under the same name may be a new one, whose log indexes start over.
+   * Each group's incarnation number: how many times a group of this name has left and been drained.
+   * A group that rejoins under the same name may be a new one, whose log indexes start over.
    */
   readonly emptied?: Readonly<Record<string, number>>;
   /**
-   * One element per change of planner (because it left or was lost): the number of the last
-   * configuration that is known from the previous planner.
+   * The history of planner changes, with one element for each time a planner left or was lost. Each
+   * element is the number of the last configuration that is known from that planner.
    */
   readonly takeovers?: readonly number[];
 }

@@ -37,7 +37,10 @@ const retryDelayMs = 100;
 const lockPollMs = 2;
 const lockTimeoutMs = 500;
 
-/** Attempt numbers are `term * attemptsPerTerm + n`, so a later leader's are always higher. */
+/**
+ * Attempt numbers are `term * attemptsPerTerm + n`, so the attempts of a later leader always have
+ * higher numbers.
+ */
 const attemptsPerTerm = 2 ** 20;
 
 const transferOf = ({ self }: { readonly self: object }) => getActorOwner(self) as Transfer<any>;
@@ -145,8 +148,9 @@ class Transfer<C> {
   }
 
   /**
-   * Waits for transactions that locked the shards before the move began. No mover requests a
-   * decision while the shards are locked, so it is safe to abort the move on timeout.
+   * Waits for the transactions that locked the shards before the move began. Aborting the move
+   * after a timeout is safe, because no leader asks the destination to decide while the shards are
+   * locked.
    */
   #awaitTransactions(startMs: number): void {
     const { clock } = this.#options.office;

@@ -14,13 +14,16 @@ interface MoveIdentity {
   readonly from: string;
   /** The move id: the index of its `begin` entry in the source's log. */
   readonly move: number;
-  /** The source's incarnation: how often it has left and been drained. Default: 0. */
+  /**
+   * The source group's incarnation number: how many times it has left the plan and been drained of
+   * shards. Default: 0.
+   */
   readonly life?: number;
   /** Low watermark: all of the source's moves with lower ids have ended. */
   readonly floor: number;
   /**
-   * The attempt number. A retry restages all chunks under a higher number: data may have expired in
-   * between, so chunks of different attempts would not fit together.
+   * The attempt number. A retry sends all chunks again under a higher number. Chunks of different
+   * attempts cannot be mixed, because data may have expired between the attempts.
    */
   readonly attempt: number;
 }
@@ -73,7 +76,7 @@ export type ShardVerdict =
   /** The group's status. Its plan may be newer than the one that was sent. */
   | { readonly verdict: 'followed'; readonly status: ShardStatus }
   | { readonly verdict: 'announced' }
-  /** The address was not announced, because no shard plan exists yet and so no group needs it. */
+  /** The address was not announced, because no shard plan exists yet. */
   | { readonly verdict: 'notAnnounced'; readonly reason: string };
 
 /** The opcode of control commands. No other binary command may start with it. */

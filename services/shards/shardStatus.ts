@@ -24,6 +24,6 @@ export interface ShardStatus {
   readonly fronts: Readonly<Record<ServerId, string>>;
   /** The server that most recently announced itself as leader. */
   readonly leader?: ServerId | undefined;
-  /** The transactions that have locks here, if any. Only set in the status query's result. */
+  /** The transactions that hold locks in this group. Set only in the result of a status query. */
   readonly transactions?: readonly LockHolder[];
 }

@@ -60,7 +60,7 @@ export class ShardTable {
   readonly #arrivals: ShardArrivals;
   /** The last known owners of the shards that this group does not own. */
   #redirectHints: readonly ShardRange[];
-  /** The low watermark while no move is open. */
+  /** The value that the low watermark (`floor`) has while no move is open. */
   #nextMove: number;
   #plan: ShardConfiguration;
   #isExcluded: boolean;
@@ -109,7 +109,9 @@ export class ShardTable {
     return this.#plan;
   }
 
-  /** Whether the plan excludes this group, as lost or unknown. It then serves no shards. */
+  /**
+   * Whether the plan declares this group lost or does not list it. Such a group serves no shards.
+   */
   get isExcluded(): boolean {
     return this.#isExcluded;
   }
@@ -159,7 +161,10 @@ export class ShardTable {
     });
   }
 
-  /** Applies a lost-group recovery: ends the moves to lost groups and takes the shards assigned. */
+  /**
+   * Applies the result of a recovery from lost groups. Ends the moves to those groups, and takes
+   * ownership of the shards that the recovery assigned to this group.
+   */
   #applyRecovery({ number, ranges }: NonNullable<ShardConfiguration['anew']>): void {
     this.#recoveryNumber = number;
     const recovered: readonly Shards[] = ranges
@@ -202,11 +207,12 @@ export class ShardTable {
   #decide(command: ShardOrderOf<'decide'>, index: number): ShardVerdict {
     const { number, groups, seeking } = this.#plan;
     if (isGroupLost(this.#plan, command.from)) return { verdict: 'over' };
-    // Reject shards while leaving (they would move again) or during recovery (owners must not
-    // change).
+    // Reject the shards if this group is leaving, because they would have to move again. Also
+    // reject them during a recovery, when owners must not change.
     const mayAccept = number === 0 || (Object.hasOwn(groups, this.#group) && seeking === undefined);
     return this.#arrivals.decide(command, (chunks) => {
-      // This group may still own the shards, if its own move of them has not ended yet.
+      // This group may still own the shards, if an earlier move of them away from here has not
+      // ended.
       if (!mayAccept || this.#owned.some((ownedRange) => overlap(ownedRange, command)))
         return false;
       for (const chunk of chunks) this.#holder.take(chunk, index);

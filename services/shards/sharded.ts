@@ -90,7 +90,10 @@ function groupsToAsk({ planner, groups }: ShardConfiguration, group: string): re
   return planner === undefined ? names : [planner, ...names];
 }
 
-/** The sharding duties of a group's leader: moving, rebalancing and broadcasting the plan. */
+/**
+ * Performs the sharding duties of a group's leader: it moves shards, rebalances them, and
+ * broadcasts the plan.
+ */
 export class ShardLeader<C> {
   readonly #mover: ShardMover<C>;
   readonly #broadcaster: PlanBroadcaster<C>;
@@ -112,7 +115,10 @@ export class ShardLeader<C> {
     refreshPlan(exchange, groupsToAsk(status().plan, options.group));
   }
 
-  /** Call after applying a control command or a snapshot. */
+  /**
+   * Updates the leader's duties to match the state. Call after applying a control command or a
+   * snapshot.
+   */
   reconcile(): void {
     this.#mover.reconcile();
     this.#broadcaster.reconcile();
@@ -138,7 +144,10 @@ export interface ShardedOptions<C, R> {
 
 /** A state machine that owns a subset of the shards. */
 export interface ShardedStateMachine<C, R, Q = never, A = never> extends StateMachine<C, R, Q, A> {
-  /** This server's local, possibly stale, status. Returns the same object until it changes. */
+  /**
+   * Returns the group's shard status as this server knows it, which may be stale. Returns the same
+   * object until the status changes.
+   */
   shardStatus(): ShardStatus;
 }
 
@@ -156,11 +165,15 @@ class Sharded<C, R, Q, A> {
   readonly #codec: ShardCodec<C, R>;
   #shards: GroupShards;
   readonly #transactions: ShardTransactions<C, R>;
-  /** Fast path: the group owns every shard and none is migrating or locked, so skip all checks. */
+  /**
+   * True if the group owns every shard and none is migrating or locked. Requests then take a fast
+   * path that skips all checks.
+   */
   #servesAllShards: boolean;
   #leader: ShardLeader<C> | undefined;
   /**
-   * Tracks when each shard last changed. Undefined on the fast path, where no read spans groups.
+   * Tracks when each shard last changed. Undefined while `#servesAllShards` is true, because no
+   * read spans several groups then.
    */
   #changes: ShardChanges | undefined;
 
@@ -228,7 +241,8 @@ class Sharded<C, R, Q, A> {
     const machine = this.#machine;
     const { shardCount } = machine;
     const holder: ShardHolder = {
-      // Do not mark the shards as changed: if this group had them before, `drop` marked them.
+      // The arriving shards need not be marked as changed. If this group owned them before, `drop`
+      // marked them when they left.
       take: (chunk, index) => machine.take(chunk, index),
       drop: (shards) => {
         this.#changes?.markRangeChanged(shards);

@@ -1,4 +1,7 @@
-/** A sharded machine's client: routes commands, follows redirects and coordinates transactions. */
+/**
+ * The client of a sharded state machine. It routes commands to groups, follows redirects, and
+ * coordinates transactions.
+ */
 
 import { RaftError } from '../../actors/raftError.js';
 import { type Clock, systemClock } from '../../actors/time/clock.js';

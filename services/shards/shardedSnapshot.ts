@@ -82,7 +82,10 @@ export class ShardedRestoring implements IncrementalRestore {
     this.#finish(this.#table);
   }
 
-  /** Yields buffers to fill. The caller fills each one before requesting the next. */
+  /**
+   * Parses the metadata by yielding empty buffers. The caller fills each one with snapshot bytes
+   * before it requests the next.
+   */
   *#readTable(): Generator<Uint8Array, undefined> {
     const header = new Uint8Array(headerBytes);
     yield header;

@@ -17,7 +17,10 @@ export interface ShardsContext {
 export const earlierConfigurationsMax = 100;
 
 function setupFor(count: number) {
-  /** Throws for an invalid event, which rejects it and leaves the state unchanged. */
+  /**
+   * Computes the next configuration. An invalid event makes this action throw, so the event is
+   * rejected and the state stays unchanged.
+   */
   const configure = assign<ShardsContext, ShardsEvent, undefined, ShardsEvent, never>(
     ({ context: { latest, earlier }, event }) => ({
       latest: nextConfiguration(latest, event, count),
@@ -71,7 +74,10 @@ export function shards(count = 16_384) {
           { guard: not('hasGroups'), target: 'empty' },
         ],
       },
-      /** Recovering from lost groups: no shard moves until the survivors have reported theirs. */
+      /**
+       * The plan is recovering from lost groups. No shard moves until the surviving groups have
+       * reported which shards they own.
+       */
       seeking: { on: { found: { target: 'divided', actions: 'found' } } },
     },
   });

@@ -24,7 +24,10 @@ export type SendCommand<C, R> = (
 
 /** The outcome of a transaction, as far as this coordinator has observed it. */
 export interface CoordinatorResult<R> {
-  /** Undefined if the transaction has finished and its outcome is no longer recorded. */
+  /**
+   * Whether the transaction committed. Undefined if it has finished and its outcome is no longer
+   * recorded.
+   */
   readonly isCommitted: boolean | undefined;
   readonly answers: ResultsByGroup<R>;
   readonly abortReason: AbortReason<R> | undefined;
@@ -36,7 +39,10 @@ export interface CoordinatorOptions<C, R> {
   readonly lowWatermark: () => number;
   readonly send: SendCommand<C, R>;
   readonly clock: Clock;
-  /** True for a recovery coordinator, which stores the results for the original one to fetch. */
+  /**
+   * True if this coordinator has taken over from the original one. It then stores the results, so
+   * that the original coordinator can fetch them.
+   */
   readonly isRecovery: boolean;
   /** How long an undecided transaction may stay blocked before it aborts, in ms. Default: 2,000. */
   readonly lockTimeoutMs?: number | undefined;
@@ -61,7 +67,10 @@ const sendCommands = ({ self }: { readonly self: object }) =>
 const backOff = ({ self }: { readonly self: object }) =>
   (getActorOwner(self) as CoordinatorEffects).backOff();
 
-/** The statechart, shared by all coordinators because `provide` costs more than a transaction. */
+/**
+ * The statechart. All coordinators share it, because calling `provide` for each one would cost more
+ * than the transaction itself.
+ */
 const machine = coordinatorMachine.provide({
   actions: {
     hold: sendCommands,

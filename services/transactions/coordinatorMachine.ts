@@ -26,7 +26,10 @@ export type CoordinatorEvent =
   | { readonly type: 'ended'; readonly group: string }
   /** The first participant has committed or aborted. */
   | { readonly type: 'closed' }
-  /** A participant reports that the transaction is below the low watermark: already finished. */
+  /**
+   * A participant reports that the transaction has already finished: its id is below the low
+   * watermark.
+   */
   | { readonly type: 'over' }
   /** The shards are locked by another transaction, or migrating. */
   | { readonly type: 'busy' }

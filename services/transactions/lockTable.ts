@@ -1,4 +1,4 @@
-/** One group's transaction locks. The table also validates and runs a transaction's commands. */
+/** Holds one group's transaction locks, and validates and runs the commands of a transaction. */
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import { ChurnMap } from '../../actors/pending/churnMap.js';
 import type { ShardObjection } from '../shardable/shardable.js';
@@ -7,7 +7,10 @@ import type { CommandResult, ParticipantResult } from './transactionCommand.js';
 /** The interface that a participant needs from its sharded state machine. */
 export interface ParticipantHost<C, R> {
   readonly group: string;
-  /** This group's incarnation: how often it has left and been drained. Undefined means 0. */
+  /**
+   * Returns this group's incarnation number: how many times it has left the plan and been drained
+   * of shards. Undefined means 0.
+   */
   incarnation(): number | undefined;
   /** The shards that a command accesses, or `'all'`. */
   shardsOf(command: C): readonly number[] | 'all';
@@ -37,13 +40,13 @@ export interface ShardLock {
 
 /** A cross-group transaction that has locked shards in this group. */
 export interface LockHolder {
-  /** The first participant. Together with `transaction`, it identifies the transaction. */
+  /** The name of the first participant. With `transaction`, it identifies the transaction. */
   readonly from: string;
   readonly transaction: number;
   readonly shards: readonly number[];
   /** When the locks were taken, in log time (ms since 1970). */
   readonly at: number;
-  /** All participants. Only the first participant knows them. */
+  /** The names of all participating groups. Only the first participant knows them. */
   readonly groups?: readonly string[] | undefined;
 }
 
@@ -63,7 +66,7 @@ export class LockTable<C, R> {
   validate(commands: readonly C[]): PrepareFailure<R> | undefined {
     for (const command of commands) {
       const shards = this.#host.shardsOf(command);
-      // Such a command would have to lock every shard of every group.
+      // A command that accesses `'all'` would have to lock every shard of every group.
       const accessesAllShards = shards === 'all';
       if (accessesAllShards)
         return { verdict: 'malformed', reason: 'a command accesses all shards' };

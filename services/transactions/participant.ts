@@ -23,7 +23,10 @@ type CommandOf<C, R, T extends TransactionCommand<C, R>['order']> = Extract<
   { order: T }
 >;
 
-/** A middle or last participant's state: `held` (prepared), `done` (committed) or `undone`. */
+/**
+ * The state of one transaction at a middle or last participant: `held` (prepared), `done`
+ * (committed) or `undone` (aborted).
+ */
 type ParticipantRecord<C, R> =
   | { readonly state: 'held'; readonly commands: readonly C[]; readonly at: number }
   | {
@@ -34,7 +37,10 @@ type ParticipantRecord<C, R> =
 
 /** The transactions that this group takes part in and that share one first participant. */
 interface OriginState<C, R> {
-  /** The first participant's incarnation. A later one may be a new group with the same name. */
+  /**
+   * The first participant's incarnation number. A later incarnation may be a new group with the
+   * same name.
+   */
   readonly life: number;
   /** Low watermark: transactions with lower ids have finished. */
   floor: number;
@@ -69,7 +75,7 @@ export class Participant<C, R> {
   readonly #open = new SequenceMap<TransactionRecord<C>>();
   readonly #origins = new Map<string, OriginState<C, R>>();
   readonly #locks: LockTable<C, R>;
-  /** The low watermark while no transaction is open. */
+  /** The value that the low watermark has while no transaction is open. */
   #nextId = 0;
   #recoveredOutcomes: readonly RecoveredOutcome<R>[] = [];
 
@@ -110,7 +116,7 @@ export class Participant<C, R> {
     return this.#open.all();
   }
 
-  /** Every transaction that this group began with a lower id has finished. */
+  /** The low watermark: every transaction that this group began with a lower id has finished. */
   get lowWatermark(): number {
     return this.#open.all()[0]?.transaction ?? this.#nextId;
   }
@@ -170,7 +176,8 @@ export class Participant<C, R> {
     { known }: OriginState<C, R>,
     { at }: AppliedEntry,
   ): ParticipantResult<R> {
-    // A duplicate prepare. If a decision exists, the last participant will report it.
+    // This prepare is a duplicate. If the transaction has already been decided, the coordinator
+    // learns that from the last participant.
     if (known.has(transaction)) return { verdict: 'held' };
     const failure = this.#locks.validate(commands);
     if (failure !== undefined) return failure;

@@ -22,14 +22,17 @@ export interface IndexedResult<A> {
   readonly answer: A;
 }
 
-/** `elsewhere`: the group does not serve the shards now. `silent`: the group does not respond. */
+/**
+ * The result of reading from one group, or the reason why there is none. `elsewhere`: the group
+ * does not serve the shards now. `silent`: the group does not respond.
+ */
 export type PartReadResult<A> = IndexedResult<A> | 'elsewhere' | 'silent';
 
 export interface ReadTransactionOptions<Q, A, T> {
   readonly clock: Pick<Clock, 'schedule'>;
   /** Splits the read by group. Called for each attempt, because shards move. */
   parts(): readonly ReadPart<Q>[];
-  /** Reads one part. The first attempt may read stale state; retries need fresh state. */
+  /** Reads one group's part. The first attempt may read stale state, but a retry must not. */
   readPart(part: ReadPart<Q>, isFirst: boolean, onRead: (result: PartReadResult<A>) => void): void;
   join(partResults: readonly A[]): T;
   /** Checks that the shards are unchanged. Reports undefined if the group does not respond. */
@@ -41,7 +44,10 @@ export interface ReadTransactionOptions<Q, A, T> {
 }
 
 export type ReadOutcome<T> =
-  /** `isRepeated`: the read was retried, so reads issued later may have completed first. */
+  /**
+   * The read succeeded. `isRepeated` means that it was retried, so reads that were issued later may
+   * have completed first.
+   */
   | { readonly type: 'read'; readonly whole: T; readonly isRepeated: boolean }
   /** Every attempt failed validation. The caller can fall back to a locking transaction. */
   | { readonly type: 'changing' }
@@ -126,7 +132,7 @@ class ReadAttempt<Q, A, T> {
     const attempt = this.#attempt;
     const next = new ReadAttempt(this.#options, this.#done, attempt + 1);
     if (attempt === attemptsMax) this.#done({ type: 'changing' });
-    // The first attempt may only have read a stale replica, so retry at once.
+    // The first attempt may have failed only because it read a stale replica, so retry at once.
     else if (attempt === 1) next.begin();
     else this.#options.clock.schedule(backoffMs(attempt), () => next.begin());
   }

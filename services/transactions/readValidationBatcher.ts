@@ -1,4 +1,7 @@
-/** Batches the validations of read-only transactions: one query per group and event-loop tick. */
+/**
+ * Batches the validations of read-only transactions, so that each group receives one query per
+ * event-loop tick.
+ */
 import type { Clock } from '../../actors/time/clock.js';
 import type { ShardReading } from './shardChanges.js';
 
@@ -7,7 +10,7 @@ interface PendingValidation {
   readonly onValidated: (isUnchanged: boolean | undefined) => void;
 }
 
-/** Validates each of the readings. Reports undefined if the group does not respond. */
+/** Asks a group to validate several read sets. Reports undefined if the group does not respond. */
 type SendValidations = (
   group: string,
   readings: readonly ShardReading[],

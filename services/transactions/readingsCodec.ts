@@ -1,6 +1,6 @@
 /**
- * Encodes read validation as a state machine query: a list of read sets, each answered by a
- * boolean.
+ * Encodes the validation of read-only transactions as a state machine query. The query lists read
+ * sets, and the result has one boolean for each of them.
  */
 import type { ShardReading } from './shardChanges.js';
 

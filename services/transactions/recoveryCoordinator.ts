@@ -35,7 +35,10 @@ const takeoverMinMs = 200;
 const takeoverMaxMs = 2_000;
 const takeoverFactor = 4;
 
-/** An open transaction. `stop` cancels its takeover timer, or stops its coordinator. */
+/**
+ * An open transaction that is watched in case its coordinator stalls. `stop` cancels the takeover
+ * timer or, after a takeover, stops the recovery coordinator.
+ */
 interface Watched {
   readonly id: number;
   readonly startMs: number;
@@ -43,7 +46,7 @@ interface Watched {
   isRecovering: boolean;
 }
 
-/** Responses substituted for a lost group, as if it had applied nothing. */
+/** The responses that are assumed for a lost group. They treat it as having applied nothing. */
 const lostGroupResponses: Readonly<Record<'hold' | 'decide' | 'end', ParticipantResponse<never>>> =
   {
     hold: { verdict: 'refused', why: { objection: { why: 'moved', shard: -1, to: '' } } },

@@ -1,4 +1,7 @@
-/** Connects two-phase commit to a group's state machine: protocol commands, locks and recovery. */
+/**
+ * Connects two-phase commit to a group's state machine. It applies protocol commands, reports lock
+ * conflicts, and starts the recovery of unfinished transactions.
+ */
 import type { LeaveOffice, Office } from '../../actors/applying/leaderContext.js';
 import type { AppliedEntry } from '../../actors/applying/stateMachine.js';
 import type { Shardable, ShardObjection } from '../shardable/shardable.js';
@@ -20,7 +23,10 @@ export interface ShardTransactionsOptions<C, R> {
   readonly neighbours: GroupExecutor<C>;
   /** Returns a redirect if the shard is migrating or owned by another group. Ignores locks. */
   readonly redirectFor: (shard: number) => ShardObjection | undefined;
-  /** This group's incarnation: how often it has left and been drained. Undefined means 0. */
+  /**
+   * Returns this group's incarnation number: how many times it has left the plan and been drained
+   * of shards. Undefined means 0.
+   */
   readonly incarnation: () => number | undefined;
 }
 

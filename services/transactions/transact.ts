@@ -57,20 +57,32 @@ export interface TransactOptions<C, R> {
   readonly clock: Clock;
   /** How long to retry, in ms. */
   readonly timeoutMs: number;
-  /** Reports success at the commit point, without results, instead of waiting for all groups. */
+  /**
+   * If true, success is reported as soon as the commit is decided, without the commands' results.
+   * Otherwise it is reported when all groups have finished.
+   */
   readonly returnsAtCommit?: boolean | undefined;
   /** If false, the transaction aborts on a conflict instead of waiting and retrying. */
   readonly waitsForLocks?: boolean | undefined;
-  /** Called at least once: when the transaction has finished in all groups, or has to wait. */
+  /**
+   * Called when the transaction has finished in all groups, or when it has to wait. It is called at
+   * least once.
+   */
   readonly onSettledOrBlocked?: (() => void) | undefined;
 }
 
-/** `done`: committed. `notDone`: certainly not applied. `unknown`: applied fully or not at all. */
+/**
+ * The outcome of a transaction. `done`: it committed. `notDone`: it was certainly not applied.
+ * `unknown`: it was either applied fully or not at all.
+ */
 export type TransactionOutcome<R> =
   | { readonly type: 'done'; readonly answers: ResultsByGroup<R> }
   /** Aborted because a command's precondition failed. `refusal` is that command's result. */
   | { readonly type: 'refused'; readonly refusal: R }
-  /** `invalid`: malformed, so nothing was applied and a retry cannot succeed. */
+  /**
+   * `invalid` means that the transaction is malformed. Nothing was applied, and a retry cannot
+   * succeed.
+   */
   | { readonly type: 'notDone' | 'unknown' | 'invalid'; readonly reason: string };
 
 /** Upper limit of the exponential backoff between attempts, in ms. */

@@ -17,7 +17,10 @@ export interface BatchableOptions<C, R>
   /** The participants, according to the current routing information. */
   readonly groups: readonly string[];
   readonly size: number;
-  /** Coalesces a batch's commands. Only for transactions whose results are not needed. */
+  /**
+   * Combines a batch's commands into fewer ones. Only for transactions whose results are not
+   * needed.
+   */
   readonly merge?: ((commands: readonly C[]) => readonly C[]) | undefined;
 }
 
@@ -42,13 +45,19 @@ interface BatchQueue<C, R> {
   /** Moving average of the batch length. */
   averageLength: number;
   lastDurationMs: number;
-  /** Set while the queue waits to start together with other queues. */
+  /**
+   * Cancels the queue's wait. Set while the queue waits to start its batch together with those of
+   * other queues.
+   */
   cancelWait: Cancel | undefined;
 }
 
 export class TransactionBatcher<C, R> {
   readonly #unbatchedMax: number;
-  /** Keyed by the participants and by whether the callers need results. */
+  /**
+   * The queues of waiting transactions. There is one for each combination of participants and of
+   * whether the callers need results.
+   */
   readonly #queues = new Map<string, BatchQueue<C, R>>();
 
   /**

@@ -59,7 +59,10 @@ const headerBytes = 1 + 4;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Layout: opcode, JSON length (u32, big-endian), JSON text, then the value's byte arrays. */
+/**
+ * Encodes a value that may contain byte arrays. The layout is: opcode, JSON length (u32,
+ * big-endian), JSON text, then the byte arrays.
+ */
 function encodeWithBytes(opcode: number, value: object): Uint8Array {
   const parts: Uint8Array[] = [];
   let length = 0;
@@ -82,7 +85,10 @@ function encodeWithBytes(opcode: number, value: object): Uint8Array {
   return encoded;
 }
 
-/** The inverse of {@link encodeWithBytes}. Copies byte arrays, so the entry is not retained. */
+/**
+ * The inverse of {@link encodeWithBytes}. It copies the byte arrays, so that they do not keep the
+ * whole log entry in memory.
+ */
 function decodeWithBytes(encoded: Uint8Array): unknown {
   const view = new DataView(encoded.buffer, encoded.byteOffset, encoded.length);
   const payloadStart = headerBytes + view.getUint32(1);

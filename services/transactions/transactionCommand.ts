@@ -1,7 +1,7 @@
 /**
- * The commands and responses of two-phase commit; `transact.ts` describes the protocol. Commands
- * are stored in the participants' logs and records in their snapshots, so field names and values
- * are part of the stored format.
+ * The commands and responses of two-phase commit; `transact.ts` describes the protocol. The
+ * participants store commands in their logs and transaction records in their snapshots, so field
+ * names and values are part of the stored format.
  */
 import type { ShardObjection } from '../shardable/shardable.js';
 
@@ -14,11 +14,16 @@ export interface TransactionPart<C> {
 export interface TransactionRecord<C> {
   /** The transaction id: the index of its `begin` entry in the first participant's log. */
   readonly transaction: number;
-  /** The first participant's incarnation: how often it has left and been drained. Default: 0. */
+  /**
+   * The first participant's incarnation number: how many times it has left the plan and been
+   * drained of shards. Default: 0.
+   */
   readonly life?: number | undefined;
   /** When the transaction began, in log time (ms since 1970). */
   readonly at?: number | undefined;
-  /** At least two parts, in ascending order of group name. */
+  /**
+   * Each participant's commands, in ascending order of group name. There are at least two parts.
+   */
   readonly parts: readonly TransactionPart<C>[];
 }
 
@@ -55,7 +60,10 @@ export type TransactionCommand<C, R> =
       readonly order: 'close';
       readonly transaction: number;
       readonly isDone: boolean;
-      /** The other participants' results, which recovery keeps for the original coordinator. */
+      /**
+       * The other participants' results. A recovery coordinator stores them here, so that the
+       * original coordinator can fetch them.
+       */
       readonly answers?: ResultsByGroup<R> | undefined;
     };
 
@@ -92,13 +100,13 @@ export type ParticipantResult<R> =
       readonly why?: AbortReason<R> | undefined;
     }
   | { readonly verdict: 'ended'; readonly answers?: readonly CommandResult<R>[] | undefined }
-  /** The outcome and all participants' results, if the first participant still has them. */
+  /** The transaction's outcome and all results, if the first participant still remembers them. */
   | {
       readonly verdict: 'closed';
       readonly isDone?: boolean | undefined;
       readonly answers?: ResultsByGroup<R> | undefined;
     }
-  /** The transaction is below the low watermark, so the command is stale. */
+  /** The command is stale: its transaction has finished, as its id is below the low watermark. */
   | { readonly verdict: 'over' }
   /** The command is invalid. */
   | { readonly verdict: 'malformed'; readonly reason: string };

@@ -1,4 +1,7 @@
-/** Connects a simulated client to one server, and fails over on a close, rejection or timeout. */
+/**
+ * Connects a simulated client to one server. The client switches to another server if the
+ * connection closes, or if a request is rejected or times out.
+ */
 import type { RequestPort } from '../../actors/client/sessionClient.js';
 import type { ForwardAnswer, ForwardRequest } from '../../actors/transport/transport.js';
 import type { SimulatedConnection } from '../network/connection.js';
@@ -8,15 +11,18 @@ import type { VirtualClock } from '../time/virtualClock.js';
 
 /** The client fails over if a request has no response after this time, in ms. */
 const responseTimeoutMs = 250;
-/** The same timeout for watch requests, which the server may hold open. */
+/**
+ * The failover timeout for watch requests, in ms. It is longer because the server may hold such a
+ * request open.
+ */
 const watchTimeoutMs = responseTimeoutMs + watchOptions.holdMs;
 
 export interface ClientPortOptions {
   readonly client: number;
   readonly servers: number;
   /**
-   * The server next to which the client is located: if that server exists, its partitions also
-   * affect the client. Default `client % servers`.
+   * The number of the server that the client shares its network location with. If that server
+   * exists, partitions that affect it also affect the client. Default: `client % servers`.
    */
   readonly beside?: number | undefined;
   readonly clock: VirtualClock;

@@ -1,4 +1,4 @@
-/** The entries of a client history. */
+/** Defines the entries of a client history, which records every request and its outcome. */
 
 /** A client request and its outcome. */
 export interface Operation<C = unknown, R = unknown> {

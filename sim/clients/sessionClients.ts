@@ -1,4 +1,7 @@
-/** A run's session clients: production `SessionClient`s, each connected to one server. */
+/**
+ * Runs the session clients of a simulation. Each is a production `SessionClient` that is connected
+ * to one server.
+ */
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import { SessionClient } from '../../actors/client/sessionClient.js';
@@ -101,7 +104,7 @@ export class SessionClients {
     });
   }
 
-  /** The requests to stop a client that have not completed, represented as operations. */
+  /** The client shutdowns that have not completed yet, each represented as an operation. */
   get stopping(): readonly Operation[] {
     return [...this.#stopping];
   }

@@ -1,16 +1,20 @@
-/** Formats client inputs and outputs as JSON, with byte arrays as text or else as hexadecimal. */
+/**
+ * Formats client inputs and outputs as JSON. A byte array is shown as text if it is readable, and
+ * as hexadecimal otherwise.
+ */
 
 const decoder = new TextDecoder();
 /** Matches control characters, and the replacement character for invalid UTF-8. */
 const nonTextPattern = /[\p{Cc}\uFFFD]/u;
 
-/** Returns undefined for values that JSON cannot represent. */
+/** Formats a value as JSON. Returns undefined for values that JSON cannot represent. */
 export function valueText(value: unknown): string | undefined {
   return JSON.stringify(value, showBytes);
 }
 
 function showBytes(this: Readonly<Record<string, unknown>>, name: string, value: unknown): unknown {
-  // `value` has been through `toJSON`, which turns a Buffer into a plain object.
+  // Use the original value: `value` has been through `toJSON`, which turns a Buffer into a plain
+  // object.
   const original = this[name];
   if (!(original instanceof Uint8Array)) return value;
   const text = decoder.decode(original);

@@ -1,4 +1,4 @@
-/** The active faults of one host's disk: slow, stalled, failing or full. */
+/** Tracks the active faults of one host's disk, which may be slow, stalled, failing or full. */
 
 import type { Heal } from '../faults/heal.js';
 import {
@@ -13,7 +13,7 @@ import type { DiskOperation } from './diskRules.js';
 
 export class ActiveDiskFaults {
   readonly #clock: VirtualClock;
-  /** Returns the duration of the next fsync without faults, in ms. */
+  /** Returns how long the next fsync would take if no fault were active, in ms. */
   readonly #syncMs: () => number;
   readonly #failures = new Set<{
     readonly operation: DiskOperation;

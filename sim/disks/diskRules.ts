@@ -1,4 +1,7 @@
-/** The policies of a simulated disk: the timing and failure of operations, and crash behaviour. */
+/**
+ * Defines the policies of a simulated disk. They decide when operations complete, which ones fail,
+ * and what survives a crash.
+ */
 
 /** The class of a disk operation. `read` includes listing, opening and closing. */
 export type DiskOperation = 'read' | 'write' | 'sync';

@@ -98,7 +98,9 @@ export function watchTornTails(disk: SectorDisk, onTruncated: (bytes: number) =>
     });
 }
 
-/** Only the first write to a reopened file belongs to recovery. */
+/**
+ * Watches only the first write to a reopened file, because later writes are not part of recovery.
+ */
 function watchFirstWrite(
   file: DiskFile,
   original: Uint8Array,

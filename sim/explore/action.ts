@@ -3,7 +3,10 @@
  * the index of a server or message), so that a path can be stored for every state.
  */
 
-/** What each action applies to. The position in this list is the action's code. */
+/**
+ * For each action, whether it applies to a server or to a message. An action's position in this
+ * list is its numeric code.
+ */
 const actionTargets = {
   /** A server's election timer fires, and it starts a pre-vote. */
   Timeout: 'of a server',
@@ -19,9 +22,12 @@ const actionTargets = {
   Persisted: 'of a server',
   /** A message is delivered. */
   Receive: 'of a message',
-  /** A message is delivered, and stays in flight. */
+  /** A message is delivered, and a copy stays in flight so that it can be delivered again. */
   DuplicateMessage: 'of a message',
-  /** A message is dropped. This equals never delivering it, but frees space for other messages. */
+  /**
+   * A message is dropped. That is equivalent to never delivering it, except that it no longer
+   * counts against the bound on messages in flight.
+   */
   DropMessage: 'of a message',
 } as const;
 

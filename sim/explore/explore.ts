@@ -76,7 +76,7 @@ function takeLine(space: StateSpace, state: ClusterState, line: string, location
     ? lines.indexOf(line)
     : lines.findIndex((candidate) => candidate.startsWith(line));
   if (index < 0) {
-    // Every `Receive` also has a duplicate and a drop variant, so those are not listed.
+    // Leave out the duplicate and drop actions, because every `Receive` has one of each.
     const listed = lines.filter((other) => !/^(Duplicate|Drop)Message/u.test(other));
     throw new PrefixError(`${location}: no such action is enabled; enabled: ${listed.join('; ')}`);
   }
@@ -107,7 +107,9 @@ function traceOf(stateSpace: StateSpace, initial: ClusterState, path: readonly n
 export interface ExploreOptions {
   /** Cluster size, 1 to 5. Default 3. */
   readonly servers?: number | undefined;
-  /** Starts from these servers, taken from a simulation's `view()`, instead of a new cluster. */
+  /**
+   * The server states to start from, taken from a simulation's `view()`. Default: a new cluster.
+   */
   readonly from?: readonly ServerView[] | undefined;
   /** Actions to take before the search starts, in the format of a trace. */
   readonly prefix?: readonly string[] | undefined;
@@ -138,7 +140,10 @@ export interface Violation {
 export interface Exploration {
   /** Why the search ended. */
   readonly end: SearchEnd;
-  /** The number of successors that each bound pruned. Bounds that pruned none are omitted. */
+  /**
+   * For each bound, how many successor states were skipped because they exceeded it. Bounds that
+   * were never exceeded are omitted.
+   */
   readonly cuts: Readonly<Partial<Record<PruningBound, number>>>;
   readonly violation: Violation | undefined;
   /** The number of distinct states, and the number of actions taken to find them. */
@@ -155,7 +160,10 @@ export interface Exploration {
   /** Memory of the visited set, and peak memory of the frontier, in bytes. */
   readonly tableBytes: number;
   readonly frontierBytes: number;
-  /** Coverage counters. A search in which nothing interesting happened proves little. */
+  /**
+   * Coverage counters, which say how often each key event occurred in the search. A search in which
+   * nothing interesting happened proves little.
+   */
   readonly sometimes: Readonly<Record<string, number>>;
 }
 

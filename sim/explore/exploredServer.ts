@@ -36,7 +36,7 @@ export interface ExploredServer {
   readonly durableNumber: number;
   /** The pending writes, in order. */
   readonly writes: readonly Persist[];
-  /** The messages that wait for a pending write. */
+  /** The outgoing messages that are held back until a pending write is durable. */
   readonly waiting: readonly Send[];
 }
 
@@ -47,8 +47,8 @@ export interface ServerStepResult {
 }
 
 /**
- * With `instant`, a write is durable in the step that issues it, as in raft.tla. With `slow`, that
- * takes a separate action, and a crash loses the pending writes.
+ * When a write becomes durable. With `instant`, that happens in the step that issues it, as in
+ * raft.tla. With `slow`, it takes a separate action, and a crash loses the pending writes.
  */
 export type DiskSpeed = 'instant' | 'slow';
 
@@ -95,8 +95,8 @@ export class ServerStepper {
     ).stepper;
     const resolved = this.#machine.resolveState({ value, context } as never) as ServerSnapshot;
     const diskState = { durable, durableNumber: writeNumber, writes: [], waiting: [] };
-    // Report the latest write as durable, in case the server does not know yet. A repeat is
-    // harmless.
+    // Report the latest write as durable, in case the server does not know that yet. Reporting it
+    // twice is harmless.
     const { lastIndex } = log;
     return this.step(
       { ...diskState, snapshot: resolved },
@@ -149,7 +149,10 @@ export function bootstrappedState(bootstrapEntry: Entry): DurableState {
   return { currentTerm: bootstrapEntry.term, votedFor: undefined, log, snapshot: noSnapshot };
 }
 
-/** Performs the writes and sends, and ignores other effects. The search drives the timers. */
+/**
+ * Performs the writes and sends among `effects`, and ignores the rest. Timer effects are not
+ * needed, because the search fires timers itself.
+ */
 function performEffects(server: ExploredServer, effects: readonly Effect[]): ServerStepResult {
   const writes = [...server.writes];
   const waiting = [...server.waiting];

@@ -12,13 +12,16 @@
 import type { ServerId } from '../../machines/entry.js';
 import type { Fact } from './fact.js';
 
-/** Five servers have 120 permutations. With more, the cached sums would take too much memory. */
+/**
+ * The largest cluster that can be explored. Five servers have 120 permutations; with more servers,
+ * the hash sums cached for each permutation would take too much memory.
+ */
 export const serversExploredMax = 5;
 
 export class Fingerprints {
   /** The length of an array of hash sums, which has two 32-bit halves for each permutation. */
   readonly width: number;
-  /** For each permutation, the number of each server, starting at 1; 0 means no server. */
+  /** For each permutation, a map from server id to its position, from 1. 0 means no server. */
   readonly #permutations: readonly ReadonlyMap<ServerId | undefined, number>[];
   readonly #ids: readonly ServerId[];
   /** Caches the results of `permutationsFor`, keyed by the relative order of the signatures. */
@@ -37,7 +40,7 @@ export class Fingerprints {
     this.width = 2 * this.#permutations.length;
   }
 
-  /** Returns the summed hashes of `facts`: two halves for each permutation. */
+  /** Sums the hashes of `facts` under each permutation. Each sum is stored as two 32-bit halves. */
   sumsOf(facts: readonly Fact[]): Int32Array {
     const sums = new Int32Array(this.width);
     for (const { text, subject, object } of facts) {

@@ -1,4 +1,7 @@
-/** History variables (raft.tla), which servers cannot see: elections, commits and action counts. */
+/**
+ * Tracks the history variables, as in raft.tla: past elections, commits and action counts. The
+ * model checker uses them, but the servers cannot see them.
+ */
 import type { ServerId } from '../../machines/entry.js';
 import { roleOf, type ServerSnapshot } from '../../machines/server.js';
 
@@ -24,9 +27,9 @@ export interface ActionCounts {
 }
 
 export interface HistoryVariables {
-  /** Sorted by term, then server. */
+  /** The elections so far, sorted by term and then by server. */
   readonly elections: readonly Election[];
-  /** Sorted by index, then term. */
+  /** The entries committed so far, sorted by index and then by term. */
   readonly commits: readonly Commit[];
   readonly spent: ActionCounts;
 }

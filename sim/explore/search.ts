@@ -6,7 +6,10 @@
 import type { StateInvariant } from './figureThree.js';
 import type { Bounds, ClusterState, PruningBound, StateSpace } from './stateSpace.js';
 
-/** The id for no state. It is the initial state's parent, and `add` returns it for a duplicate. */
+/**
+ * The id that stands for no state. It is the parent of the initial state, and `add` returns it for
+ * a state that was already visited.
+ */
 export const noState = -1;
 
 /**
@@ -82,7 +85,10 @@ function doubled(array: Int32Array): Int32Array {
   return larger;
 }
 
-/** The states of one depth in the order of discovery, packed at about 50 bytes each. */
+/**
+ * Holds the states at one depth of the search, in the order of discovery. Each is packed into about
+ * 50 bytes.
+ */
 class Frontier {
   #words = new Int32Array(1_024);
   #end = 0;
@@ -190,7 +196,7 @@ export class BreadthFirstSearch {
     return this.#depth;
   }
 
-  /** The number of successors that each bound pruned. */
+  /** For each bound, how many successor states were skipped because they exceeded it. */
   get cuts(): Readonly<Record<PruningBound, number>> {
     return this.#cuts;
   }
@@ -204,7 +210,7 @@ export class BreadthFirstSearch {
     return this.#visited.bytes;
   }
 
-  /** Peak memory of two consecutive frontiers, in bytes. */
+  /** The peak memory that the states of two consecutive depths took together, in bytes. */
   get frontierBytes(): number {
     return this.#frontierBytes;
   }

@@ -90,7 +90,10 @@ export interface Fingerprint {
   readonly low: number;
 }
 
-/** The result of an action: a state, the bound that pruned it, or a failed assertion. */
+/**
+ * The result of an action: the next state, the bound that the next state would exceed, or a failed
+ * assertion.
+ */
 export type Successor =
   | { readonly state: ClusterState }
   | { readonly cut: PruningBound }
@@ -121,7 +124,10 @@ export class StateSpace {
     this.histories = new InternTable(fingerprints, factsOfHistory);
   }
 
-  /** Builds a cluster state from these servers. Only the messages they just sent are in flight. */
+  /**
+   * Builds a cluster state from the results of server steps. Only the messages that those steps
+   * sent are in flight.
+   */
   stateOf(results: readonly ServerStepResult[], history: HistoryVariables): ClusterState {
     const servers = results.map(({ server }) => this.steps.servers.idOf(server));
     const messages = new Set(results.flatMap(({ sends }) => this.steps.envelopeIdsOf(sends)));

@@ -1,4 +1,4 @@
-/** Detects the fault triggers in a server's steps. */
+/** Detects the server steps that fire a fault trigger, which is an event that a fault waits for. */
 import type { ServerStep } from '../../actors/serverActor.js';
 import { maxOf, pushAll } from '../../machines/arrays.js';
 import type { Persist } from '../../machines/effects.js';
@@ -11,8 +11,8 @@ import type { Deed } from './trigger.js';
 export { type Deed, isTrigger, triggerDescriptions } from './trigger.js';
 
 /**
- * Returns the triggers that a step fires. The network reports votes, the disk reports segment
- * changes, and {@link durabilityTriggersOf} covers the rest.
+ * Returns the triggers that a step fires. Other triggers are detected elsewhere: votes by the
+ * network, segment changes by the disk, and the rest by {@link durabilityTriggersOf}.
  */
 export function triggersOf({ before, after, event, effects }: ServerStep): readonly Deed[] {
   if (before === undefined) return ['starter'];

@@ -21,7 +21,10 @@ export interface FaultContext<F extends Fault = Fault> {
   readonly seed: number;
   readonly clock: VirtualClock;
   readonly activeFaults: ActiveFaults;
-  /** Requests a membership change until healed. Calls `onAccepted` once a leader accepts it. */
+  /**
+   * Keeps requesting a membership change until the fault is healed. Calls `onAccepted` once a
+   * leader accepts the change.
+   */
   readonly requestMembers: (to: readonly number[], onAccepted: () => void) => Heal;
   /** Must be called when the fault affects a server's behaviour. */
   readonly mattered: () => void;

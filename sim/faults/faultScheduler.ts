@@ -1,4 +1,7 @@
-/** Schedules the faults of a run: waits for their time or trigger, starts them, and heals them. */
+/**
+ * Schedules the faults of a run. Each fault starts at its time or on its trigger, and is later
+ * healed.
+ */
 import type { ServerStep } from '../../actors/serverActor.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { Host } from '../host.js';
@@ -86,7 +89,7 @@ export class FaultScheduler<C, R> {
     ]);
   }
 
-  /** Starts the first waiting fault that one of these triggers matches. */
+  /** Starts the first fault that is waiting for one of these triggers. */
   onTriggers(host: Host<C, R>, triggers: readonly Deed[]): void {
     const index = this.#armed.findIndex(({ trigger }) => triggers.includes(trigger));
     if (index >= 0) this.#startWindowSoon(this.#armed.splice(index, 1)[0]!.window, host);

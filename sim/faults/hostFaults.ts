@@ -1,4 +1,7 @@
-/** Operator requests, and the process, clock and disk faults that leave synced data intact. */
+/**
+ * Implements operator requests, and those process, clock and disk faults that leave synced data
+ * intact.
+ */
 
 import type { DiskOperation } from '../disks/diskRules.js';
 import type { Fault } from './fault.js';

@@ -25,7 +25,8 @@ export function requestMembers(
   const wanted = [...new Set(to.map((number) => servers[number % servers.length]!.id))];
   let isDone = false;
   /**
-   * Whether to leave out removed servers. The first request includes them, to test its rejection.
+   * Whether to leave removed servers out of the request. The first request includes them, to test
+   * that the leader rejects it.
    */
   let skipsRemoved = false;
   const attempt = () => {

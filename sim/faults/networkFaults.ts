@@ -57,7 +57,7 @@ export const bridge = partitionRules<FaultOf<'bridge'>>(['N10'], ({ host, hosts 
 });
 
 export const ring = partitionRules<FaultOf<'ring'>>(['N11'], ({ hosts: { length } }) => {
-  /** The number of neighbours on each side that, with the server itself, form a majority. */
+  /** How many neighbours a server must reach on each side to form a majority with them. */
   const reach = Math.ceil(Math.floor(length / 2) / 2);
   return (from, to) => {
     const distance = Math.abs(from - to);

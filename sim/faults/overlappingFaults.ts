@@ -11,7 +11,10 @@ export function addActiveFault<T>(active: Set<T>, fault: T, onAllHealed: () => v
   };
 }
 
-/** Like `addActiveFault` for a callback, which is wrapped so that equal callbacks stay distinct. */
+/**
+ * Like `addActiveFault`, but adds a callback. The callback is wrapped, so that the same function
+ * can be added twice.
+ */
 export function addFaultCallback(
   active: Set<OnFaultEffect>,
   mattered: OnFaultEffect,

@@ -1,4 +1,4 @@
-/** Triggers ("deeds"): the server actions that a fault can wait for. */
+/** Defines fault triggers (the type `Deed`): the server actions that a fault can wait for. */
 
 /** Every trigger, with a description of when a server fires it. */
 export const triggerDescriptions = {

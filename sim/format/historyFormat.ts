@@ -91,7 +91,7 @@ function validateOutput(line: HistoryLine, model: HistoryModel): ValidationError
     return { path, message: `is present, but a ${input.type} has no result: leave it out` };
   }
   if (output === undefined) {
-    // Not every system returns the sum after an addition.
+    // An `add` needs no result, because not every system returns the sum after an addition.
     if (outcome !== 'done' || input.type === 'add') return undefined;
     return { path, message: `is missing, and has to be ${expected}, as the ${input.type} is done` };
   }

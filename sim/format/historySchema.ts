@@ -1,6 +1,6 @@
 /**
- * The schema of a history line for each model. `historyFormat.ts` enforces the rules that appear
- * here only in descriptions.
+ * Defines the schema of one line of a history file, for each model. Some rules appear here only as
+ * description text; `historyFormat.ts` enforces those.
  */
 import type { Schema } from './schema.js';
 

@@ -4,10 +4,13 @@ import { lineOfPath } from './jsonLocation.js';
 import { pathText, type Schema, type ValidationError, validate } from './schema.js';
 import { findSyntaxError } from './syntaxError.js';
 
-/** Longer error messages are truncated. */
+/** The maximum length of an error message. Longer ones are truncated. */
 const messageLengthMax = 900;
 
-/** An invalid input file. The message has the location, and the actual and expected values. */
+/**
+ * The error for an invalid input file. Its message gives the location, and the actual and expected
+ * values.
+ */
 export class BadInput extends Error {
   constructor(message: string) {
     super(oneLine(message, messageLengthMax));

@@ -19,7 +19,7 @@ export interface ClaimedActivity {
   readonly number: number;
   readonly token: number;
   readonly input: unknown;
-  /** Undefined if this version of the machine lacks the activity. */
+  /** The activity's function. Undefined if this version of the machine lacks the activity. */
   readonly work: ActivityWork | undefined;
   /** Names the activity and its instance in error messages. */
   readonly title: string;
@@ -47,7 +47,7 @@ export class ActivityRunner {
   readonly #executor: ActivityExecutor;
   readonly #getIndex: () => ActivityIndex;
   readonly #running = new Map<number, RunningActivity>();
-  /** The activities whose claims are proposed but not applied yet. */
+  /** The numbers of the activities whose claims have been proposed but not applied yet. */
   readonly #claimsInFlight = new Set<number>();
   #revision = -1;
   #cancelRetry: Cancel | undefined;

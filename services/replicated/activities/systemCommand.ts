@@ -1,8 +1,11 @@
-/** System commands: log entries from the leader or an operator, tagged by the field `duty`. */
+/**
+ * Defines system commands: log entries that come from the leader or an operator and are not events.
+ * The field `duty` says which kind of command an entry is.
+ */
 import type { Packed } from '../packing/pack.js';
 
 export type SystemCommand =
-  /** The leader of the entry's term claims these activities. */
+  /** Claims these activities for the leader of the entry's term, which then runs them. */
   | { readonly duty: 'claim'; readonly numbers: readonly number[] }
   | SettleCommand
   /** The leader's state digest after the command at `index`. */
@@ -12,8 +15,8 @@ export type SystemCommand =
       readonly duty: 'upgrade';
       readonly release: number;
       /**
-       * The change number up to which instances were checked for compatibility; absent if
-       * unchecked.
+       * The store's change number at the time when the instances were checked for compatibility
+       * with the new version. Absent if they were not checked.
        */
       readonly since?: number;
     }
@@ -29,14 +32,17 @@ export interface OperatorCommand {
 export interface SettleCommand {
   readonly duty: 'settle';
   readonly number: number;
-  /** The token of the claim under which the activity ran. */
+  /** The fencing token of the claim under which the activity ran. */
   readonly token: number;
   readonly output?: Packed;
   /** Set instead of `output` if the activity failed. */
   readonly error?: Packed;
 }
 
-/** Returns undefined for an event command. Throws for a malformed or unknown system command. */
+/**
+ * Parses a system command. Returns undefined if the command carries an ordinary event, and throws
+ * if it is a malformed or unknown system command.
+ */
 export function parseSystemCommand(command: unknown): SystemCommand | undefined {
   const { duty } = Object(command) as { readonly duty?: unknown };
   if (duty === undefined) return undefined;

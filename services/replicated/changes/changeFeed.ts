@@ -11,9 +11,9 @@ import type { InstanceUpdate, Unsubscribe } from './watchable.js';
 /** Called when an instance changes. `getUpdate` builds the update on demand. */
 export type ChangeListener = (version: number, getUpdate: () => InstanceUpdate) => void;
 
-/** The registry of change listeners by address, and the buffer of recent changes. */
+/** Holds the change listeners of each instance address, and the buffer of recent changes. */
 export class Watchers {
-  /** Records every change, whether or not it has listeners. */
+  /** The buffer of recent changes. It records every change, even one that has no listeners. */
   readonly recent = new ChangeRing();
   readonly #byAddress = new Map<string, Set<ChangeListener>>();
 
@@ -60,7 +60,7 @@ function updateOf({ version, text, emitted, rejected }: Change): InstanceUpdate 
   return { version, state, emitted, ...(rejected === undefined ? {} : { rejected }) };
 }
 
-/** The parts of a server's instances that watches read. */
+/** The part of a server's instance state that is needed to answer watch requests. */
 export interface ChangeSource {
   readonly watchers: Watchers;
   readonly store: InstanceStore;
@@ -108,7 +108,8 @@ export class ChangeFeed {
       done(current);
       return () => {};
     }
-    // The instance is unchanged up to this version, even if the buffer drops older changes.
+    // The instance is known to be unchanged up to this version. That stays true even if the buffer
+    // drops older changes during the wait.
     const since = current.version;
     const cancel = this.#source.watchers.add(address, (version) => {
       if (version <= since) return;

@@ -1,4 +1,7 @@
-/** Delivers an instance's changes once and in order: pushed locally, long-polled remotely. */
+/**
+ * Delivers each change of an instance to a subscriber once, in order. A server in the same process
+ * pushes the changes; a remote server is long-polled.
+ */
 import type { EventObject } from 'xstate';
 import type { CallOptions, WatchOptions } from '../../../actors/client/asyncClient.js';
 import type { Stream } from '../../../actors/observing/stream.js';
@@ -34,10 +37,16 @@ export interface ActorConnection {
   watch(query: never, options?: WatchOptions): Promise<unknown>;
 }
 
-/** Delay before a rejected watch is retried. The server may have been upgraded by then. */
+/**
+ * The delay before a rejected watch is retried, in ms. A retry may succeed because the server may
+ * have been upgraded in the meantime.
+ */
 const watchRetryDelayMs = 1_000;
 
-/** The callbacks run in a later event-loop tick, never while entries are being applied. */
+/**
+ * Receives an instance's updates. Its callbacks run in a later event-loop tick, never while log
+ * entries are being applied.
+ */
 export interface Subscriber {
   onUpdate(update: InstanceUpdate): void;
   onStopped(error: RaftError): void;
@@ -83,7 +92,7 @@ export function localStateOf(
   return latest;
 }
 
-/** Returns the instances of each of the connection's servers that runs in this process. */
+/** Returns the instances of every server that the connection reaches within this process. */
 function localWatchables(connection: ActorConnection, query: InstanceQuery): readonly Watchable[] {
   const { servers, propose } = connection as ActorConnection & {
     readonly servers?: ReadonlyMap<string, ActorConnection>;

@@ -9,7 +9,7 @@ export type Unsubscribe = () => void;
 export interface InstanceUpdate extends ReleaseTag {
   /** The number of this change among the changes to all instances. */
   readonly version: number;
-  /** Undefined if the instance does not exist. */
+  /** The state of the instance, or undefined if the instance does not exist. */
   readonly state: PackedState | undefined;
   /** The events that the step emitted. */
   readonly emitted: readonly EventObject[];
@@ -30,8 +30,8 @@ export interface Watchable {
 }
 
 /**
- * A query with this property holds a callback that receives the server's instances. Symbols are not
- * serialized, so it works only in reads with consistency *local*.
+ * The key of a query property that holds a callback, which the server calls with its instances.
+ * Symbols are not serialized, so this works only in reads with consistency *local*.
  */
 export const localInstances = Symbol('the instances of this server');
 

@@ -49,7 +49,7 @@ function encodeSlice(bytes: Uint8Array): string {
   return text;
 }
 
-/** Returns undefined if `text` is not valid base64. */
+/** Decodes base64 text. Returns undefined if `text` is not valid base64. */
 export function decodeBase64(text: string): Uint8Array | undefined {
   if (!base64Pattern.test(text)) return undefined;
   const padding = text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0;
@@ -77,7 +77,7 @@ export type Packed =
 /** Maximum nesting depth. A deeper value could overflow the stack on one server but not another. */
 export const depthMax = 100;
 
-/** Thrown, with its path and a remedy, for a value that cannot be packed or unpacked. */
+/** Thrown for a value that cannot be packed or unpacked. Gives the value's path and a remedy. */
 export class NotPackable extends Error {
   constructor(path: string, problem: string) {
     super(`${path}: ${problem}`);
@@ -199,8 +199,8 @@ function assertDepth(path: string, depth: number, max: number): void {
 }
 
 /**
- * The depth limit for packed values. They nest deeper: a Map becomes an object with an array of
- * pairs.
+ * The depth limit for packed values. It is higher than `depthMax` because packing adds levels: for
+ * example, a Map becomes an object that holds an array of pairs.
  */
 const packedDepthMax = 4 * depthMax;
 

@@ -17,9 +17,15 @@ export const limits = {
   timersMax: 8_000_000,
   /** Approximate number of instances that one query checks before an upgrade. */
   upgradeCheckBatchSize: 1_000,
-  /** Maximum timers fired by a tick entry. The leader proposes ticks until none is due. */
+  /**
+   * Maximum number of timers that one tick entry fires. The leader keeps proposing tick entries
+   * until no timer is due.
+   */
   firedPerTickMax: 128,
-  /** Maximum timers fired by a command entry. It is low because commands come in batches. */
+  /**
+   * Maximum number of timers that one command entry fires. It is low because commands are applied
+   * in batches.
+   */
   firedPerCommandMax: 4,
   /**
    * Maximum count and total characters of the recent changes kept for remote watchers. A watcher
@@ -30,6 +36,9 @@ export const limits = {
   changesLengthMax: 16 * 1024 * 1024,
   /** Maximum characters of one change, including emitted events. A longer one is not kept. */
   changeLengthMax: 4 * 1024 * 1024,
-  /** Approximate maximum characters of one watch response. The next response has the rest. */
+  /**
+   * Approximate maximum length of one watch response, in characters. Changes that do not fit are
+   * sent in the next response.
+   */
   responseLengthMax: 1024 * 1024,
 } as const;

@@ -61,13 +61,16 @@ class DateTraps {
   }
 }
 
-/** A global object whose properties may be replaced. Not every platform has all of them. */
+/** A global object whose properties the traps may replace. A platform may lack some of them. */
 type GlobalObject = Record<string, unknown>;
 
 const platform = globalThis as unknown as GlobalObject;
 declare const process: { readonly env: { readonly NODE_ENV?: string } };
 
-/** Cached, because reading the environment takes longer than a step. */
+/**
+ * Whether this is a development environment. The result is cached, because reading the environment
+ * takes longer than a step.
+ */
 const inDevelopment = isDevelopment();
 
 function isDevelopment(): boolean {

@@ -1,6 +1,6 @@
 /**
- * An instance: one replicated machine's state under one key. It is immutable, so snapshots need not
- * copy it.
+ * Defines an instance: the state of one replicated machine under one key. Instances are immutable,
+ * so snapshots need not copy them.
  */
 import type { Packed } from '../packing/pack.js';
 
@@ -37,7 +37,7 @@ export interface InstanceFailure {
 }
 
 export interface Instance {
-  /** `machine/key`. */
+  /** The address of the instance, in the form `machine/key`. */
   readonly address: string;
   /** The number of this instance's last change, from a counter shared by all instances. */
   readonly version: number;
@@ -45,9 +45,12 @@ export interface Instance {
   readonly text: string;
   readonly timers: readonly Timer[];
   readonly activities: readonly Activity[];
-  /** Set only while the instance is failed. */
+  /** The data that `retry` needs. Set only while the instance is failed. */
   readonly failure?: InstanceFailure | undefined;
-  /** Why the instance failed. Not in the digest: error messages differ between engines. */
+  /**
+   * Why the instance failed. The digest omits this, because error messages differ between
+   * JavaScript engines.
+   */
   readonly reason?: Packed | undefined;
   /** The version of the machines that produced the state. */
   readonly release: number;
@@ -96,7 +99,9 @@ export function serializeHeader(instance: Omit<Instance, 'digest' | 'text'>): st
   return `[${JSON.stringify(address)},${version}${metadataJson}]`;
 }
 
-/** Joins a machine name, which must not contain a slash, and a key. */
+/**
+ * Builds an instance's address from its machine name and key. The name must not contain a slash.
+ */
 export function addressOf(machine: string, key: string): string {
   return `${machine}/${key}`;
 }

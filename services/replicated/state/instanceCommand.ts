@@ -7,9 +7,9 @@ import { limits } from '../sandbox/limits.js';
 /** Sends an event to the instance of `machine` with this key. */
 export interface InstanceCommand {
   readonly machine: string;
-  /** At most 1,024 characters. */
+  /** The key of the instance, at most 1,024 characters long. */
   readonly key: string;
-  /** Encoded with `pack`, which leaves plain JSON unchanged. */
+  /** The event, encoded with `pack`, which leaves plain JSON unchanged. */
   readonly event: EventObject;
   /** The sender's version of the machines. The first command in a log sets the log's version. */
   readonly release?: number;
@@ -31,7 +31,10 @@ export interface InstanceResult extends InstanceView {
 export interface InstanceQuery {
   readonly machine: string;
   readonly key: string;
-  /** Requests {@link InstanceChanges}. Only such a query can be watched. */
+  /**
+   * Requests the instance's changes ({@link InstanceChanges}) instead of its state. Only a query
+   * with this flag can be watched.
+   */
   readonly watch?: true;
   /** With `watch`: the version of the previous response; absent in the first request. */
   readonly after?: number;
@@ -39,11 +42,13 @@ export interface InstanceQuery {
 
 export interface InstanceChange {
   readonly version: number;
-  /** Absent if the instance was removed. */
+  /** The instance's state after the change. Absent if the instance was removed. */
   readonly snapshot?: PackedState;
   /** The events that the step emitted; absent if there were none. */
   readonly emitted?: readonly Packed[];
-  /** An event from a timer or an activity on which the machine threw. */
+  /**
+   * Set if the machine threw on an event from a timer or an activity: the event and the message.
+   */
   readonly rejected?: { readonly event: Packed; readonly message: string };
 }
 

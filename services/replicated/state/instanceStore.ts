@@ -1,4 +1,7 @@
-/** The replicated state: the instances, their timer and activity indexes, and the counters. */
+/**
+ * Stores the replicated state: the instances, the indexes of their timers and activities, and the
+ * counters that all instances share.
+ */
 
 import { pushAll } from '../../../machines/arrays.js';
 import {
@@ -15,7 +18,10 @@ import {
 const pageCount = 4_096;
 
 interface Page {
-  /** The only generation in which this page may be mutated. After that, frozen views share it. */
+  /**
+   * The table generation that may mutate this page. In later generations the page is shared with
+   * frozen views, so it must be copied before a write.
+   */
   readonly generation: number;
   readonly instances: Map<string, Instance>;
 }
@@ -62,7 +68,7 @@ export class InstanceTable {
     this.#digest = subtractDigests(this.#digest, digest);
   }
 
-  /** Iterates over the live table, which must not change meanwhile. */
+  /** Iterates over the instances without copying them. The table must not change meanwhile. */
   instances(): Iterable<Instance> {
     return instancesOf(this.#pages);
   }
@@ -321,7 +327,7 @@ export class ActivityIndex {
   readonly #addresses = new Map<number, string>();
   #revision = 0;
 
-  /** Increments at each change. */
+  /** A counter that increases whenever this index changes. */
   get revision(): number {
     return this.#revision;
   }

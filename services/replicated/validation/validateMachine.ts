@@ -134,7 +134,7 @@ class MachineValidator {
       this.#checkGuard(location, part);
   }
 
-  /** XState treats an unknown named delay as no delay. */
+  /** Checks that a named delay is defined. XState would treat an unknown name as no delay. */
   #checkDelay(location: string, delay: unknown): void {
     if (typeof delay !== 'string' || this.#implementations.delays[delay] !== undefined) return;
     this.#reportMissing(location, 'delay', delay);
