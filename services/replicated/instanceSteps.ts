@@ -307,7 +307,7 @@ export class InstanceSteps extends InstanceViews {
     const initialDraft = this.#applyStep(empty, initial, stepContext);
     // A machine whose initial state is final receives no event.
     const isActive = state.status === 'active';
-    // Round-trip the initial state through JSON, like every later state.
+    // Pass the initial state through JSON and back, so that it is treated like every later state.
     const result = isActive
       ? machine.step(parseState(stringifyState(state)), event, stepContext)
       : undefined;

@@ -217,8 +217,9 @@ function testOptions(options: object) {
 }
 
 /**
- * Creates a throwaway instance, to find errors that would reject every first event. If the user
- * gave no `input` option, `withInput` is used to detect which input fields the machine reads.
+ * Creates a throwaway instance, to find errors that would make the first event of every instance
+ * fail. If the user gave no `input` option, `withInput` is used to detect which input fields the
+ * machine reads.
  */
 function dryRun(hosted: HostedMachine, rootId: string, withInput?: HostWithInput): Finding[] {
   try {
@@ -236,7 +237,8 @@ function diagnose(error: unknown, name: string, hostWithInput: HostWithInput | u
       error.message.split('; ');
     return { reason, remedy };
   }
-  // Any other error may be specific to the test key, unless the machine needs more input.
+  // Any other error may be caused by the made-up key. Report it only if the machine reads input
+  // fields that the default input lacks.
   const missingFields = hostWithInput === undefined ? [] : missingInputFields(hostWithInput);
   if (missingFields.length === 0) return undefined;
   const paths = missingFields.map((field) => `input.${field}`);

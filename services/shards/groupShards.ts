@@ -73,7 +73,10 @@ export class ShardPlanner {
     }
   }
 
-  /** The implicit first configuration: the first group owns all shards. A join adds addresses. */
+  /**
+   * Returns the implicit first configuration, in which the first group owns all shards. If `event`
+   * is a join that lists this group, the group's addresses are taken from it.
+   */
   #initialConfiguration(event: ShardsEvent): ShardConfiguration | undefined {
     const { group, isFirst, shardCount } = this.#options;
     if (!isFirst) return undefined;
@@ -87,7 +90,10 @@ function rejected(reason: string, planner?: string): ShardVerdict {
   return { verdict: 'notPlanned', reason, ...(planner === undefined ? {} : { planner }) };
 }
 
-/** The chart's state for a configuration. Earlier configurations are not needed here. */
+/**
+ * Builds the controller statechart's state from the latest configuration. Earlier configurations
+ * are not needed here.
+ */
 function stateOf(latest: ShardConfiguration): PackedState {
   const context = pack({ latest, earlier: [] } satisfies ShardsContext, 'context');
   const value = latest.seeking === undefined ? 'divided' : 'seeking';

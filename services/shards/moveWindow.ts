@@ -9,11 +9,12 @@ import type { Shards } from '../shardable/shardRanges.js';
 
 /**
  * Target time for which a migrating shard is unavailable, in ms. It is a quarter of the documented
- * limit, because a full garbage collection in either leader may use the rest.
+ * limit, because a full garbage collection in either group's leader may take up the rest.
  */
 const targetMs = 12;
 /**
- * If commit latency alone exceeds `targetMs`, the transfer may add this fraction of that latency.
+ * The minimum time budget for transferring data, as a fraction of a move's fixed latency. It
+ * applies when that latency alone uses up most or all of `targetMs`.
  */
 const latencyFraction = 0.5;
 
@@ -79,7 +80,10 @@ export class MoveWindow {
     this.#minResponseMs = Math.min(this.#minResponseMs, ms);
   }
 
-  /** Adapts the window after a move whose decision took `decisionMs` and commit took `commitMs`. */
+  /**
+   * Adapts the window after a move. `decisionMs` is how long the destination took to decide, and
+   * `commitMs` is how long a commit in the source's log took.
+   */
   recordMove(decisionMs: number, commitMs: number): void {
     this.recordResponse(decisionMs);
     this.#minCommitMs = Math.min(this.#minCommitMs, commitMs);
@@ -88,7 +92,8 @@ export class MoveWindow {
     const headroom = transferBudgetMs / Math.max(0.1, decisionMs + commitMs - fixedLatencyMs);
     const { min, max } = this.#limits;
     const { concurrency } = this;
-    // Moves are at their maximum size, so grow only if there is time for one more parallel move.
+    // Moves are already at their maximum size, so the window can grow only by adding a parallel
+    // move. Leave it unchanged if the time budget has no room for one.
     if (this.#window >= max && headroom >= 1 && headroom < (concurrency + 1) / concurrency) return;
     const factor = Math.min(growthMax, Math.max(1 / shrinkageMax, headroom));
     const next = this.#window * (1 + (factor - 1) / concurrency);

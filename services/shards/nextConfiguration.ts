@@ -33,7 +33,10 @@ export type ShardsEvent =
    * Declares groups permanently lost. Shards with no surviving copy restart empty in other groups.
    */
   | { readonly type: 'lose'; readonly groups: readonly string[] }
-  /** Ends the recovery that began at configuration `seeking`, with each survivor's shards. */
+  /**
+   * Ends the recovery from lost groups that began at configuration number `seeking`. `has` holds
+   * the shards and open moves that each surviving group reported.
+   */
   | {
       readonly type: 'found';
       readonly seeking: number;
@@ -208,7 +211,8 @@ function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Ch
 }
 
 /**
- * Adds the groups that the new planner did not know. Later queries reveal which shards they own.
+ * Applies a `learn` event: adds the groups of the missed configuration that the new planner did not
+ * know. Later queries reveal which shards they own.
  */
 function applyLearn(latest: ShardConfiguration, event: EventOf<'learn'>, count: number): Change {
   const { configuration: missed } = event;

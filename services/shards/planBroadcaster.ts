@@ -133,7 +133,10 @@ export class PlanBroadcaster<C> {
     this.#timers.add(cancel);
   }
 
-  /** Once all groups have reported, proposes the end of a recovery or drain, and polls again. */
+  /**
+   * Once all groups have reported their shards, proposes the event that ends the recovery or drain,
+   * if one is due. Then schedules the next poll.
+   */
   #evaluateReports(): void {
     const { office, codec, group, status } = this.#options;
     const { planner, seeking, leaving = {} } = this.#plan!;

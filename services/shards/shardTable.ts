@@ -242,7 +242,7 @@ function isExcludedBy(plan: ShardConfiguration, group: string): boolean {
 
 export interface RedirectContext {
   readonly previousHints: readonly ShardRange[];
-  /** The previous plan. `plan` is the new one. */
+  /** The plan that was in force before `plan`. */
   readonly previousPlan: ShardConfiguration;
   readonly plan: ShardConfiguration;
   readonly group: string;

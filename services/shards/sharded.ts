@@ -277,7 +277,10 @@ class Sharded<C, R, Q, A> {
     return this.#codec.answer(result);
   }
 
-  /** Rejects a move of shards whose transaction seems to be stuck. */
+  /**
+   * Rejects the start of a move if a transaction has locked one of its shards for so long that the
+   * transaction seems to be stuck.
+   */
   #rejectLockedMove(command: ShardOrder, { at }: AppliedEntry): ShardVerdict | undefined {
     if (command.order !== 'begin') return undefined;
     const shard = this.#transactions.findLongLockedShard(command, at);

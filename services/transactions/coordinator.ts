@@ -219,7 +219,7 @@ export function commandsToSend<C, R>(
     case 'deciding': {
       const { group, commands } = parts.at(-1)!;
       const isReady = !context.mustAbort;
-      // An abort needs no commands.
+      // A request to abort does not need to carry the participant's commands.
       return [
         [group, { order: 'decide', ...identity, commands: isReady ? commands : [], isReady }],
       ];

@@ -28,8 +28,9 @@ export interface RecoveryCoordinatorOptions<C, R> {
 }
 
 /**
- * Recovery starts after a multiple of the recent average transaction duration, clamped to this
- * range, in ms. The delay adapts because a second coordinator adds load to a busy machine.
+ * Bounds on how long a transaction stays open before recovery takes it over, in ms. Within them,
+ * the delay is a multiple of the recent average transaction duration. It adapts because a second
+ * coordinator adds load to a busy machine.
  */
 const takeoverMinMs = 200;
 const takeoverMaxMs = 2_000;
@@ -125,7 +126,8 @@ export class RecoveryCoordinator<C, R> {
     const command = codec.order(protocolCommand);
     const onNoResponse = () => onResponse({ verdict: 'unknown', reason: 'no response' });
     if (group === this.#options.group) {
-      // The participant state records the outcome; only the original coordinator needs results.
+      // The result of this local command is ignored. The participant state records the outcome, and
+      // only the original coordinator needs results.
       office.propose(command, (isApplied) =>
         isApplied ? onResponse({ verdict: 'closed' }) : onNoResponse(),
       );

@@ -71,7 +71,10 @@ export class Clients<C, R> {
     this.#sessions.stopAll();
   }
 
-  /** The pending operations (except on paused servers), and the client stops still in progress. */
+  /**
+   * The operations that have not completed, including client shutdowns. Operations that wait on a
+   * paused server are left out.
+   */
   get unsettled(): readonly Operation[] {
     const onPausedServers = new Set(
       this.#options.servers.flatMap((server) => (server.isPaused ? [...server.waiting] : [])),
@@ -83,7 +86,8 @@ export class Clients<C, R> {
   }
 
   /**
-   * Usually picks the newest leader. One request in four goes to any leader, even a deposed one.
+   * Picks the server for a request, which is usually the newest leader. One request in four goes to
+   * any server that considers itself leader, even a deposed one.
    */
   #pickServer(client: number, at: number): SimulatedServer<C, R> | undefined {
     const { seed, servers } = this.#options;

@@ -104,7 +104,10 @@ export function describeMessage(message: Message): string {
   }
 }
 
-/** Returns the facts about a changed membership. The terms in the log do not reveal these. */
+/**
+ * Returns the facts about a server's membership configuration, if it is not the initial one. They
+ * are needed because the terms in the log do not reveal membership changes.
+ */
 function factsOfMembers({ id: subject, configuration }: ServerContext): Fact[] {
   const { index, members, outgoing, wanted, retired } = configuration;
   if (index <= 1) return [];

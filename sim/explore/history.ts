@@ -55,7 +55,8 @@ export function historyDeltaOf(
   const election = isElected ? { term: currentTerm, server: id } : undefined;
   const commits: Commit[] = [];
   for (let index = before.context.commitIndex + 1; index <= commitIndex; index++) {
-    // Entries that arrive in a snapshot were already recorded for another server.
+    // Skip entries that arrived in a snapshot: they were recorded when another server committed
+    // them.
     const term = log.termAt(index);
     if (term !== undefined) commits.push({ index, term, inTerm: currentTerm });
   }

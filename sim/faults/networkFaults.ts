@@ -318,7 +318,10 @@ function assertDecodesSafely(bytes: Uint8Array): void {
   }
 }
 
-/** Connections retransmit lost packets, so they break at only an eighth of the loss rate. */
+/**
+ * Randomly breaks the connection that carries a message. The probability is only an eighth of the
+ * loss rate `percent`, because connections retransmit lost packets.
+ */
 function maybeBreak(message: ConnectionMessage, percent: number): boolean {
   if (message.isBroken) return false;
   message.isBroken = happens(percent / 8, message.drawn);

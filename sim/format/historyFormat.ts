@@ -35,7 +35,10 @@ export function parseHistory(text: string, model: HistoryModel, source: string):
   });
 }
 
-/** Formats the history of a run that used the running sum, as a history file for model `sum`. */
+/**
+ * Formats a run's history as a history file for the model `sum`. The run must have used the
+ * running-sum state machine.
+ */
 export function sumHistoryText(history: readonly RunOperation[]): string {
   const lines = history.map(({ client, kind, input, output, called, returned, outcome }) => {
     const sumInput: SumInput =

@@ -120,7 +120,8 @@ export class ActivityRunner {
     if (numbers.length === 0) return;
     for (const number of numbers) this.#claimsInFlight.add(number);
     this.#leaderContext.propose({ duty: 'claim', numbers }, () => {
-      // If an activity has not started by now, it was cancelled or the proposal was lost.
+      // The proposal has completed. If one of these activities has not started by now, it was
+      // cancelled or the proposal was lost.
       for (const number of numbers) this.#claimsInFlight.delete(number);
       this.#scheduleClaim();
     });
