@@ -55,7 +55,8 @@ const onlyInAll = [
 const isPropertyTest = (file: string) => file.startsWith('properties/');
 
 /**
- * The timeout only stops tests that hang: it exceeds what any test takes on a very busy machine.
+ * The timeout of each test. It is only meant to stop tests that hang, so it is longer than any test
+ * takes on a very busy machine.
  */
 const timeoutMs = 600_000;
 
@@ -67,7 +68,8 @@ const buildSetup = { globalSetup: 'tools/buildForTests.js' };
 
 /**
  * Returns the options that all projects share. `npm run test:all` (`--mode all`) and `npm test`
- * (`--mode compiled`) test the build. Without a mode, tests run on the sources and can be watched.
+ * (`--mode compiled`) test the build. Without a mode, tests run on the sources, so watch mode
+ * works.
  */
 function common(mode: string) {
   const triesAll = mode === 'all';
@@ -76,8 +78,9 @@ function common(mode: string) {
     provide: { triesAll },
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
-    // Starting a process for each file and reloading all modules would take twice as long as the
-    // tests themselves. `properties/tidy.test.ts` checks that tests do not need isolation.
+    // Test files share a process. Starting one for each file and reloading all modules would take
+    // twice as long as the tests themselves. `properties/tidy.test.ts` checks that tests do not
+    // need isolation.
     isolate: false,
   };
   const root = import.meta.dirname;
@@ -93,7 +96,10 @@ function common(mode: string) {
             pattern.includes('*.') ? pattern.replace('*.', '*.all.') : [],
           )
         : [...patterns],
-    /** The `onlyInAll` files: `added` to the run by `test:all`, and `left` out by `npm test`. */
+    /**
+     * `added` holds the extra files to run, and `left` the files to exclude. `test:all` adds the
+     * `onlyInAll` files, and other modes exclude them.
+     */
     added: triesAll ? onlyInAll : [],
     left: triesAll ? [] : onlyInAll,
   };
@@ -142,7 +148,8 @@ function processProjects({ plugins, everyProject, files, added, left }: Common) 
           ...added.filter((file) => !isPropertyTest(file)),
         ],
         exclude: [...alwaysExcluded, ...left],
-        // These tests spend half of their time waiting for other processes.
+        // Use two workers per core, because these tests spend half of their time waiting for other
+        // processes.
         ...(hasWorkersFlag ? {} : { maxWorkers: 2 * availableParallelism() }),
       },
     },
@@ -152,7 +159,7 @@ function processProjects({ plugins, everyProject, files, added, left }: Common) 
 export default defineConfig(({ mode }) => ({
   test: {
     reporters: ['default', './vitest.slowest.ts'],
-    // By default vitest leaves one core free, which is half of a two-core machine.
+    // Use every core. By default vitest leaves one free, which is half of a two-core machine.
     maxWorkers: '100%',
     sequence: { sequencer: LongestFirst },
     teardownTimeout: timeoutMs,

@@ -1,4 +1,4 @@
-/** The environment that all hosts of a run share. */
+/** The environment that all hosts (simulated machines) of a run share. */
 
 import type { Codec, MakeStateMachine } from '../actors/applying/stateMachine.js';
 import type { ServerStep } from '../actors/serverActor.js';
@@ -23,7 +23,9 @@ export interface HostEnvironment<C, R> {
   readonly machine: typeof serverMachine | undefined;
   /** Called after each step of a server. */
   readonly onStep: (server: number, step: ServerStep) => void;
-  /** Reports a fault trigger that cannot be derived from a step. */
+  /**
+   * Reports an event that can trigger a fault, if the event cannot be detected from a server step.
+   */
   readonly onTrigger: (server: number, trigger: Deed) => void;
   /** Reports the operations that were pending in a process that died. */
   readonly onOperationsLost: (operations: readonly Operation<C, R>[]) => void;

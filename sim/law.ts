@@ -15,7 +15,7 @@ export type CommandId =
 
 /** A client event that invariants can observe. */
 export type ObservedClientEvent =
-  /** A command completed or was abandoned. `names` lists every identity it was sent under. */
+  /** A command completed or was abandoned. `names` lists every id under which it was sent. */
   | {
       readonly type: 'settled';
       readonly client: number;
@@ -43,26 +43,33 @@ export interface Watch {
    * sixteenth entry, and for the last one when the run ends.
    */
   stateSeen?(server: ServerId, index: number, digest: string): string | undefined;
-  /** A client's command settled, or the client switched servers. */
+  /** A client's command completed or was abandoned, or the client switched servers. */
   client?(event: ObservedClientEvent): string | undefined;
   /** A server has committed a snapshot to disk, either its own or one that it received. */
   snapshotPlaced?(server: ServerId, index: number, digest: string): string | undefined;
   /**
-   * Liveness: after the last fault, the cluster took `tookMs` to commit a new entry. `tookMs` is
-   * undefined if it committed none within the schedule's `quietMs`.
+   * Checks liveness. `tookMs` is how long the cluster took to commit a new entry after the last
+   * fault. It is undefined if nothing was committed within the schedule's `quietMs`.
    */
   leftAlone?(tookMs: number | undefined): string | undefined;
-  /** Liveness: reports whether the leader left joint consensus within `quietMs` of `leftAlone`. */
+  /**
+   * Checks that membership changes finish. `areOver` is true if the leader left joint consensus
+   * within `quietMs` after the `leftAlone` check.
+   */
   changesOver?(areOver: boolean): string | undefined;
-  /** Liveness: the operations that are still pending after every client timeout has passed. */
+  /**
+   * Checks that clients get an outcome. `operations` are those that are still pending after every
+   * client timeout has passed.
+   */
   stillWaiting?(operations: readonly Operation[]): string | undefined;
   /** The run has ended without a violation so far. `history` has all client operations. */
   ended?(history: readonly Operation[]): string | undefined;
   /** A server has started from the state on its disk. */
   started?(server: ServerId, step: ServerStep): string | undefined;
   /**
-   * A server's data folder was damaged or replaced, so the server may restart with less than it had
-   * persisted. It may still be running. If the store id has changed, its peers reject it.
+   * A server's data folder was damaged or replaced, so the server may restart without some of the
+   * state that it had persisted. The server may still be running. If its store id has changed
+   * (`isAnotherStore`), its peers reject it.
    */
   folderReplaced?(server: ServerId, isAnotherStore?: boolean): void;
   /**
@@ -73,8 +80,9 @@ export interface Watch {
   /** A starting server has truncated a torn write of `bytes` bytes at the end of its log. */
   tornTailCut?(server: ServerId, bytes: number): void;
   /**
-   * A read has completed and saw the state at `appliedIndex`. The other two indexes are the highest
-   * acknowledged and the highest committed index when the read was issued.
+   * A read has completed and saw the state at `appliedIndex`. `acknowledgedIndex` and
+   * `committedIndex` are the highest indexes that had been acknowledged and committed when the read
+   * was issued.
    */
   readAnswered?(
     server: ServerId,

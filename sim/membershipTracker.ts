@@ -9,7 +9,7 @@ import type { ServerId } from '../machines/entry.js';
 import type { Halves } from '../machines/quorum.js';
 
 interface TrackedServer {
-  /** The server's last context, even if it is down. */
+  /** The server's most recent statechart context. It is kept while the server is down. */
   readonly lastContext: ServerContext | undefined;
 }
 
@@ -23,7 +23,10 @@ export class MembershipTracker {
     this.founders = founders;
   }
 
-  /** Called after each step. Leaders see every committed configuration, so none is missed. */
+  /**
+   * Records the latest committed configuration; called after each step. No configuration is missed,
+   * because each one is committed in a step of some leader.
+   */
   onStep({ configuration, commitIndex }: ServerContext): void {
     if (configuration.index > this.#committed.index && configuration.index <= commitIndex) {
       this.#committed = configuration;
@@ -31,8 +34,9 @@ export class MembershipTracker {
   }
 
   /**
-   * Returns every voter set whose majority may be needed from here on: those of the committed
-   * configuration, of later ones in the logs of `servers`, and the target of a pending change.
+   * Returns every set of voters from which a majority may be needed, now or later. The sets come
+   * from the committed configuration, from later configurations in the logs of `servers`, and from
+   * the target of a pending change.
    */
   voterSetsOf(servers: readonly TrackedServer[]): Halves {
     const byIndex = new Map([[this.#committed.index, [this.#committed]]]);

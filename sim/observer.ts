@@ -16,7 +16,7 @@ interface EventSource {
   readonly id: ServerId;
 }
 
-/** State machine digests are compared at every index that is a multiple of this. */
+/** The interval, in log indexes, at which the servers' state machine digests are compared. */
 const stateCheckInterval = 16;
 
 interface LawChecker {
@@ -29,7 +29,7 @@ const readableMessagesLaw = {
   sentence: 'No server sends what no server can read.',
 };
 
-/** The invariant that no survivable disk fault keeps a server from starting. */
+/** The invariant that a server can always start after a disk fault that it should survive. */
 const recoveryLaw = {
   name: 'Recovery',
   sentence:

@@ -26,7 +26,10 @@ const defaultSegmentBytes = 256 * 1024;
 /** Request timeout, in ms, including the wait for a leader. It is short because runs are short. */
 export const requestTimeoutMs = 1_000;
 
-/** Long-poll time of watch requests, shorter than in production because runs are short. */
+/**
+ * How long a server holds a watch request open. This is shorter than in production, because runs
+ * are short.
+ */
 export const watchOptions = { holdMs: 400 };
 
 export interface HostResources {
@@ -41,7 +44,10 @@ export interface HostResources {
   beforeApply(entry: AppliedEntry): void;
 }
 
-/** One process of a host. `number` is its incarnation. */
+/**
+ * One server process on a host. `number` tells it apart from the host's earlier and later
+ * processes.
+ */
 export interface HostProcess {
   readonly number: number;
   readonly isAlive: () => boolean;

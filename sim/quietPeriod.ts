@@ -16,10 +16,10 @@ import { leaderOf } from './simulatedServer.js';
 /** Interval between the proposals that probe for progress, in ms. */
 const probeIntervalMs = 20;
 
-/** A server is not probed while it has this many uncommitted entries. */
+/** The check for progress proposes nothing to a server that has this many uncommitted entries. */
 const uncommittedMax = 8;
 
-/** Upper bound of every client timeout, in virtual ms. */
+/** How long pending client operations get to settle, in virtual ms. No client timeout is longer. */
 const settleTimeoutMs = 2_000;
 
 export interface QuietRun<C, R> {
@@ -37,10 +37,12 @@ export interface QuietRun<C, R> {
 }
 
 /**
- * Stops new faults, lets those that end within `quietMs` heal, and then checks in turn that a new
- * entry is committed, that any membership change completes (`quietMs` for each), that all client
- * operations settle, and that the clients can stop. Checks nothing unless a connected quorum is
- * left.
+ * Runs the quiet period. It stops new faults, and waits for those that end within `quietMs` to
+ * heal. If a connected quorum is left, it then checks in turn that:
+ * - a new entry is committed within `quietMs`;
+ * - any membership change completes within another `quietMs`;
+ * - all client operations settle;
+ * - the clients can stop.
  */
 export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void {
   const { hosts, members, activeFaults, observer, clients } = run;
@@ -127,7 +129,10 @@ function hasConnectedQuorum(
   );
   const areConnected = ({ number: first }: QuorumCandidate, { number: second }: QuorumCandidate) =>
     activeFaults.reaches(first, second) && activeFaults.reaches(second, first);
-  /** Whether the fully connected set `clique` can be extended to a quorum with `candidates`. */
+  /**
+   * Whether servers from `candidates` can be added to the fully connected set `clique` until it is
+   * a quorum.
+   */
   const extendsToQuorum = (
     clique: readonly QuorumCandidate[],
     candidates: readonly QuorumCandidate[],

@@ -1,8 +1,8 @@
 /**
- * Stateless pseudo-random numbers. Each draw is a hash of the seed and a key (a link and the number
- * of a message on it, a server and the number of a timer), not the next value of a sequence. Adding
- * or removing a fault therefore leaves unrelated draws unchanged, so schedules can be shrunk,
- * forked and compared.
+ * Stateless pseudo-random numbers. Each draw is a hash of the seed and a key, not the next value of
+ * a sequence. A key is, for example, a link plus the number of a message on it, or a server plus
+ * the number of a timer. Adding or removing a fault therefore leaves unrelated draws unchanged, so
+ * schedules can be shrunk, forked and compared.
  */
 import type { Random } from '../actors/random.js';
 
@@ -23,12 +23,13 @@ export const purposes = {
   group: 13,
 } as const;
 
-/** Mixed into the seed of every draw; 0 leaves the seed unchanged. */
+/** A salt that is mixed into the seed of every draw; 0 leaves the seed unchanged. */
 let seedSalt = 0;
 
 /**
- * Calls `run` with the salt `future` (1 to 2^32 - 1; 0 for none) mixed into the seed of every draw.
- * This lets a fork diverge from its original run, although its components keep the original seed.
+ * Calls `run`, and meanwhile mixes the salt `future` into the seed of every draw. The salt is from
+ * 1 to 2^32 - 1, or 0 for none. This lets a fork diverge from its original run, although its
+ * components keep the original seed.
  */
 export function withSeedSalt<T>(future: number, run: () => T): T {
   const previousSalt = seedSalt;

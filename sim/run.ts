@@ -7,7 +7,10 @@ import type { Violation } from './law.js';
 
 export type { Operation } from './clients/operation.js';
 
-/** A process that correctly refused to start on a wrong, locked or damaged data folder. */
+/**
+ * Records that a process correctly refused to start, because its data folder was the wrong one,
+ * locked or damaged.
+ */
 export interface Refusal {
   readonly server: ServerId;
   readonly code: RaftErrorCode;

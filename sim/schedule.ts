@@ -19,7 +19,10 @@ export interface LoadItem<C = unknown> {
   readonly client: number;
   readonly command?: C;
   readonly query?: unknown;
-  /** Session clients abort the request after this time, in virtual ms, with an unknown outcome. */
+  /**
+   * The time after which a session client aborts the request, in virtual ms. The outcome is then
+   * unknown.
+   */
   readonly abortAfterMs?: number;
   /**
    * Instead of sending a request, stops a session client and closes its session. The client rejects
@@ -28,7 +31,10 @@ export interface LoadItem<C = unknown> {
   readonly stop?: true;
 }
 
-/** Drops or delays one message: the `message`th on the link from server `from` to server `to`. */
+/**
+ * A fault that drops or delays a single message. `message` is the sequence number of that message
+ * on the link from server `from` to server `to`.
+ */
 export interface Deviation {
   readonly from: number;
   readonly to: number;
@@ -47,8 +53,9 @@ export interface Schedule<C = unknown> {
   /** Cluster size, 1 to 7. */
   readonly servers: number;
   /**
-   * The number of initial members, counted from the first server. Default: all. The others start
-   * with an empty log and can be added. If set, handshakes check the store ids recorded in the log.
+   * The number of servers that are members from the start, counted from the first server. Default:
+   * all. The other servers start with an empty log and can be added later. If this is set,
+   * handshakes check the store ids recorded in the log.
    */
   readonly founders?: number;
   /** Duration of the run, in virtual ms. */
@@ -57,8 +64,9 @@ export interface Schedule<C = unknown> {
   readonly load: readonly LoadItem<C>[];
   readonly deviations: readonly Deviation[];
   /**
-   * Timeout of the liveness checks after `forMs`, in virtual ms. Default 0: no checks. They start
-   * once the faults that end within this time have healed, and only if a connected quorum is up.
+   * The timeout of the liveness checks that follow `forMs`, in virtual ms. The default, 0, disables
+   * them. The checks first wait for the faults that end within this time to heal, and run only if a
+   * connected quorum is up.
    */
   readonly quietMs?: number;
   /** Extra fsync latency of each server's disk, by server number, in ms. */
@@ -69,7 +77,7 @@ export interface Schedule<C = unknown> {
   readonly segmentRecordsMax?: number;
   /** Maximum number of sessions. Default 4,096. */
   readonly sessionsMax?: number;
-  /** Lower limits than the default on a server's work per event-loop tick. */
+  /** Limits a server's work per event-loop tick more tightly than the default does. */
   readonly turns?: Turns;
   /** Overrides of the default server settings. */
   readonly settings?: Partial<Settings>;

@@ -1,4 +1,6 @@
-/** A simulated server as faults and clients see it, and the selection of fault targets. */
+/**
+ * Defines how faults and clients see a simulated server, and finds the server that a fault targets.
+ */
 import type { ServerActor } from '../actors/serverActor.js';
 import { maxOf } from '../machines/arrays.js';
 import type { ServerId } from '../machines/entry.js';
@@ -10,7 +12,7 @@ import type { Operation } from './run.js';
 export interface SimulatedServer<C = any, R = any> {
   readonly number: number;
   readonly id: ServerId;
-  /** Undefined while the server is down. */
+  /** The server's actor; undefined while the server is down. */
   readonly actor: ServerActor | undefined;
   /** Whether the process is paused. It may resume later. */
   readonly isPaused: boolean;

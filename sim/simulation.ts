@@ -74,7 +74,10 @@ export class Simulation<C = unknown, R = unknown> {
   #stepCount = 0;
   readonly #interventions: Intervention<Simulation<C, R>>[] = [];
   #areInternalsExposed = false;
-  /** The seed salt of a fork that diverges from its original run; 0 for none. */
+  /**
+   * The salt that this fork mixes into the seed, so that it diverges from its original run; 0 for
+   * none.
+   */
   #future = 0;
 
   /** A simulation that shares its `clock` with others cannot be forked on its own. */
@@ -210,7 +213,8 @@ export class Simulation<C = unknown, R = unknown> {
 
   /**
    * Returns an independent copy of the run in its current state, made by replaying it from the
-   * start. With a `future`, the copy continues with different random draws.
+   * start. If `future` is not 0, it salts the seed, so the copy continues with different random
+   * draws.
    */
   fork({ future = 0, ...options }: ForkOptions = {}): Simulation<C, R> {
     if (this.#areInternalsExposed)

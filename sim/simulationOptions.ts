@@ -28,7 +28,10 @@ export interface SimulationOptions<C, R> {
   readonly guards?: boolean | undefined;
 }
 
-/** A change made to a run from outside, with the step count and time at which forks replay it. */
+/**
+ * A change that was made to a run from outside. Its step count and time are recorded, so that forks
+ * replay it at the same point.
+ */
 export interface Intervention<S> {
   readonly steps: number;
   readonly nowMs: number;

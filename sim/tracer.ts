@@ -13,7 +13,7 @@ export class Tracer {
   readonly #clock: VirtualClock;
   readonly #listener: ((event: TraceEvent) => void) | undefined;
   #eventCount = 0;
-  /** The guard results since the last step. */
+  /** The results of the statechart guards that were evaluated since the last step. */
   readonly #guards: GuardAnswer[] = [];
 
   constructor(clock: VirtualClock, listener: ((event: TraceEvent) => void) | undefined) {
@@ -45,7 +45,8 @@ export class Tracer {
   }
 
   lost(from: ServerId, to: ServerId, event: string): void {
-    // A lost message causes no further events, so its event does not become the clock's origin.
+    // A lost message causes no further events, so it is numbered but not recorded as the current
+    // cause (the clock's `origin`).
     this.#eventCount++;
     this.#emit(this.#clock.origin, { type: 'lost', from, to, event });
   }

@@ -1,10 +1,15 @@
 /** Transition coverage of model-based tests. A "line" is one transition of the chart. */
 
 export interface Coverage {
-  /** Number of paths (or runs), and the total number of events in them. */
+  /**
+   * The number of paths (or random runs) tested. `events` is the total number of events in them.
+   */
   readonly paths: number;
   readonly events: number;
-  /** Number of distinct states, compared by `abstract` or else as JSON. */
+  /**
+   * The number of distinct states. States are compared by the `abstract` option if it is given, and
+   * otherwise as JSON.
+   */
   readonly states: number;
   /** Whether the exploration was complete. False if there are more states than `limit`. */
   readonly isWhole: boolean;

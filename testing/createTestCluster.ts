@@ -32,7 +32,10 @@ import { TimeKeeper } from './timeKeeper.js';
 export interface TestClusterOptions<C, R, Q = never, A = never> {
   /** Number of servers, 1 to 7 (default 3). Their ids are `s1`, `s2` and so on. */
   readonly servers?: number;
-  /** Number of spare servers that can join later, 0 to 7 (default 0). They get the next ids. */
+  /**
+   * Number of spare servers that can join later, 0 to 7 (default 0). Their ids follow those of the
+   * initial servers.
+   */
   readonly newcomers?: number;
   /** Random seed for message delays, disk latencies and election timeouts (default 0). */
   readonly seed?: number;
@@ -62,8 +65,8 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
   advance(ms: number): Promise<void>;
   /**
    * Advances virtual time until `condition` returns a truthy value, and returns that value. A
-   * condition that throws counts as false. Rejects after `withinMs` (default 10,000 virtual ms), if
-   * an invariant is violated, or if a real timer or socket is pending.
+   * condition that throws counts as false. Rejects if `withinMs` passes first (default 10,000
+   * virtual ms), if an invariant is violated, or if a real timer or socket is pending.
    */
   eventually<T>(condition: () => T, withinMs?: number): Promise<NonNullable<T>>;
   /** Advances virtual time until `promise` settles, as in `settled(cluster.execute(1))`. */
@@ -80,7 +83,7 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
   readonly digest: string;
 }
 
-/** The virtual time by which the servers are bootstrapped and starting, in ms. */
+/** The virtual time that the servers need to be bootstrapped and begin starting, in ms. */
 const bootstrapMs = 10;
 const withinMsDefault = 10_000;
 
@@ -229,7 +232,7 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
 
   /** Stops immediately. Pending requests reject with RAFT_STOPPED. */
   async stop(): Promise<void> {
-    // Not awaited: closing the session needs virtual time, which has stopped.
+    // Do not await this: closing the session needs virtual time, which no longer advances.
     void this.#client.stop();
     this.#time.stop();
     this.#events.complete();
@@ -302,7 +305,7 @@ class InjectedFaults {
     this.#partitions = [];
   }
 
-  /** Starts a fault, unless it is already active. `end` is idempotent too. */
+  /** Starts a fault. Does nothing if that fault is already active. */
   begin(kind: ServerFaultKind, id: ServerId): void {
     const { number: server } = this.#server(id);
     const key = `${kind} ${id}`;
@@ -345,7 +348,10 @@ function describeServer({ actor, isPaused }: SimulatedServer): string {
 
 /** Timeout for a server's response, in virtual ms. */
 const responseTimeoutMs = 250;
-/** A watch returns after `holdMs` virtual ms at the latest, since its server may have crashed. */
+/**
+ * Limits how long a watch request is held open, in virtual ms, because the server that holds it may
+ * have crashed.
+ */
 const watchOptions = { holdMs: 100 };
 
 const noServerRunning = { type: 'notDone', reason: 'no server is running' } as const;
@@ -353,8 +359,8 @@ const leaderChanged = { type: 'notDone', reason: 'another server leads now' } as
 
 /**
  * Connects the cluster's own client directly to the leader. Requests bypass the simulated network,
- * so no injected fault affects them. A leader responds to a command in the step that commits it,
- * before the command's effects can be observed.
+ * so no injected fault affects them. The leader responds in the same step in which it commits a
+ * command, so the response comes before the command's effects can be observed.
  */
 class ClusterPort implements RequestPort {
   readonly #servers: readonly SimulatedServer[];

@@ -24,7 +24,10 @@ export interface ModelPath {
 
 export interface ExploredPaths {
   readonly states: number;
-  /** One path for each event in each state, except paths that are a prefix of another. */
+  /**
+   * Paths that together send every event in every state. A path that is a prefix of another is
+   * omitted.
+   */
   readonly paths: readonly ModelPath[];
   /** Whether some states were left unexplored because `limit` was reached. */
   readonly isTruncated: boolean;
@@ -67,7 +70,8 @@ export function exploreModel(options: ExploreModelOptions): ExploredPaths {
       if (isNew) isTruncated = true;
       paths.push({ initial, steps: path });
     }
-    // A state with successors needs no path of its own: it is a prefix of theirs.
+    // Add a path only for a state without successors. The path to any other state is a prefix of
+    // the paths to its successors.
     if (moves.length === 0) paths.push({ initial, steps });
   }
   return { states: visited.size, paths, isTruncated };
@@ -96,13 +100,17 @@ function possibleMoves(
   return clock.timers.length === 0 ? moves : [...moves, fire];
 }
 
-/** Maximum number of times that a move is repeated to reach a starved timer. */
+/**
+ * How often `repeatUntilNewState` repeats a move at most, while it waits for another timer to be
+ * next.
+ */
 const repeatsMax = 10_000;
 
 /**
- * Tries to reach a starved timer: one that never fires because a move keeps re-arming earlier
- * timers, and so leads back to a known state. Repeats the move, each time as late as possible,
- * until another timer is next. Returns undefined if that reaches no new state.
+ * Tries to make a starved timer fire. A timer is starved if a move keeps re-arming earlier timers,
+ * and so always leads back to a known state. This function repeats the move, each time as late as
+ * possible, until another timer is the next one due. Returns undefined if that reaches no new
+ * state.
  */
 function repeatUntilNewState(
   path: readonly PathStep[],

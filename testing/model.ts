@@ -1,7 +1,7 @@
 /**
  * Runs a machine as a pure model: it steps without an actor, executes no side effects, and reports
- * the transitions that each step takes, including eventless ones. The model keeps its own clock, on
- * which events take no time and only timers or explicit waits advance it.
+ * the transitions that each step takes, including eventless ones. The model keeps its own clock.
+ * Events take no time on that clock; only timers and explicit waits advance it.
  */
 import type {
   AnyActorScope,
@@ -123,7 +123,10 @@ export class MachineModel {
     return { snapshot, lines: this.#taken, clock: clockAfter(clock, this.#performed) };
   }
 
-  /** Returns the timers of a custom starting state, all armed at time 0. */
+  /**
+   * Returns the timers that run in a starting state given by the `from` option. All are armed at
+   * time 0.
+   */
   #timersOf(snapshot: AnyMachineSnapshot): readonly ModelTimer[] {
     const { delays } = implementationsOf(this.#machine);
     const { context } = snapshot;
@@ -156,8 +159,8 @@ export class MachineModel {
 }
 
 /**
- * Whether `event` can be sent in a state. An actor's events can be sent only while that actor is
- * invoked. Timer events cannot be sent at all: the clock fires them.
+ * Whether `event` can be sent in a state. Events from an invoked actor can be sent only while that
+ * actor is running. Timer events cannot be sent at all: the clock fires them.
  */
 export function canReceive({ type }: EventObject, snapshot: AnyMachineSnapshot): boolean {
   const builtIn = parseBuiltInEvent(type);

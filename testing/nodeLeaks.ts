@@ -5,8 +5,8 @@
 import type { AsyncHook } from 'node:async_hooks';
 
 /**
- * Tracks the resources that are opened between its creation and `stop`. Ignores those opened by
- * timers that were set before its creation.
+ * Tracks the timers and sockets that are opened from the creation of the detector until `stop`.
+ * Ignores those opened by a timer that is older than the detector.
  */
 export interface LeakDetector {
   /** Describes each open resource, as in `setTimeout at bank.test.ts:12:5`. */
@@ -41,7 +41,10 @@ interface OpenResource {
   readonly type: string;
   /** The resource, with the internal fields of Node's timers. */
   readonly resource: { readonly _destroyed?: boolean; readonly _repeat?: number | null };
-  /** An error that records where the resource was opened. Its stack is formatted lazily (slow). */
+  /**
+   * An error whose stack records where the resource was opened. The stack is formatted only when
+   * needed, because that is slow.
+   */
   readonly origin: Error;
   location?: string;
 }
@@ -100,7 +103,7 @@ class NodeLeakDetector implements LeakDetector {
 
   #openResources(): readonly OpenResource[] {
     for (const [id, opened] of this.#opened) {
-      // Node calls `destroy` a few ticks late, but the timer's own flag is up to date.
+      // Check the timer's own flag, because Node calls the `destroy` hook a few ticks late.
       if (opened.resource._destroyed === true) this.#opened.delete(id);
       else if (opened.location === undefined) {
         opened.location = locationIn(opened.origin.stack ?? '', opened.type);

@@ -23,12 +23,13 @@ export interface PathOptions<
   events(snapshot: SnapshotFrom<M>): E;
   /**
    * Maps a state to a key (default: its value and context as JSON). States with the same key count
-   * as one, which makes a machine with an unbounded counter finite.
+   * as one. Use this to make the number of states finite if the context has an unbounded counter.
    */
   abstract?(snapshot: SnapshotFrom<M>): string;
   /**
-   * `events` (default): a path for every event in every state. `lines`: only enough of those paths
-   * to take each transition once, for machines with many states.
+   * Selects which paths are generated. With `events` (the default), every event is sent in every
+   * state. With `lines`, only enough paths are kept to take each transition once, which suits
+   * machines with many states.
    */
   readonly cover?: 'events' | 'lines';
   /** Maximum number of states to visit (default 500). */

@@ -71,7 +71,10 @@ function stepsOf(model: MachineModel, initial: ModelState, events: readonly Even
   return steps;
 }
 
-/** The system under test diverged from its machine after `events`, a minimal sequence. */
+/**
+ * Thrown if the system under test diverges from its machine. `events` is a minimal sequence that
+ * causes the divergence.
+ */
 export class PropertyFailed extends Error {
   readonly events: readonly EventObject[];
   constructor(events: readonly EventObject[], cause: unknown, seed: number, shrinks: number) {

@@ -42,7 +42,7 @@ export interface TestPathsOptions<
 > extends PathOptions<M, E> {
   /** Creates a fresh system under test. */
   sut(): Sut<M> | Promise<Sut<M>>;
-  /** Must be true in every reachable state of the machine. */
+  /** A condition that must be true in every reachable state of the machine. */
   invariant?(snapshot: SnapshotFrom<M>): boolean;
   /** The transitions that no path can take, as a map from transition name to the reason. */
   readonly unreachable?: Readonly<Record<string, string>>;
@@ -69,10 +69,10 @@ export async function testPaths<
   return coverage;
 }
 
-/** A reachable state violates the invariant. */
+/** Thrown if a reachable state violates the `invariant` option. */
 export class InvariantFailed extends Error {}
 
-/** Coverage failed: a transition was never taken, or one listed as unreachable was taken. */
+/** Thrown if a transition was never taken, or if one listed in `unreachable` was taken. */
 export class NotAllTaken extends Error {
   readonly coverage: Coverage;
   constructor(coverage: Coverage, problems: readonly string[]) {

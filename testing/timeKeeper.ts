@@ -1,6 +1,7 @@
 /**
- * Advances a simulation's virtual time for a test, and drains the test's own promises between any
- * two events. So everything that a test awaits happens at the same virtual instant in every run.
+ * Advances a simulation's virtual time for a test. Between any two events, it lets the test's
+ * pending promise callbacks run. The code after an `await` therefore runs at the same virtual
+ * instant in every run.
  */
 import type { Simulation } from '../sim/simulation.js';
 import { LawBrokenInTest } from './lawBrokenInTest.js';
@@ -28,8 +29,8 @@ export class TimeKeeper {
   }
 
   /**
-   * Runs the simulation for `ms`, or until `isDone` returns true, and returns whether it did.
-   * Rejects if an invariant is violated or a real timer or socket is pending.
+   * Runs the simulation for `ms`, or until `isDone` returns true. Resolves with true if `isDone`
+   * ended it. Rejects if an invariant is violated or a real timer or socket is pending.
    */
   async advance(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
     if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY)) {
@@ -75,7 +76,7 @@ export class TimeKeeper {
     return true;
   }
 
-  /** Drains pending promises. Throws if a real timer or socket is pending. */
+  /** Lets pending promise callbacks run. Throws if a real timer or socket is pending. */
   async #drainPromises(): Promise<void> {
     await nextEventLoopTick();
     for (let ticks = 0; this.#leaks?.isDueSoon === true && ticks < ticksMax; ticks++)
@@ -85,7 +86,10 @@ export class TimeKeeper {
   }
 }
 
-/** A real timer or socket is pending, which would make a run in virtual time nondeterministic. */
+/**
+ * Thrown if a real timer or socket is pending, because it would make a run in virtual time
+ * nondeterministic.
+ */
 export class RealTimePending extends Error {
   /** Each pending resource, with the source location that opened it. */
   readonly pending: readonly string[];

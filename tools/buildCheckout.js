@@ -1,7 +1,7 @@
 /**
- * Brings `dist` up to date in a checkout. Does nothing if no source has changed, builds
- * incrementally if one has, and rebuilds everything if `dist` itself was modified, which the
- * compiler would not notice.
+ * Brings `dist` up to date in a checkout. Does nothing if no source has changed, and builds
+ * incrementally if one has. If `dist` itself was modified, it rebuilds everything, because the
+ * compiler would not notice that.
  *
  * It is plain JavaScript because it runs before anything is built. It is not part of the package.
  */
@@ -12,14 +12,17 @@ import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const dist = path.join(root, 'dist');
-/** A file that is written after each successful build, with the time at which it started. */
+/** A file that is written after each successful build. It records when that build started. */
 const stampFile = path.join(dist, '.built');
 /** A lock that is held during a build, so that concurrent commands wait for the build. */
 const lockFile = path.join(root, 'node_modules', '.raftchart-build');
 const lockWaitMs = 600_000;
 const ignoredFolders = new Set(['node_modules', 'dist', 'data', 'docs', 'examples', 'fixtures']);
 
-/** Builds if needed. Returns false, with the errors on stderr, if `dist` is not up to date. */
+/**
+ * Builds if needed. If `dist` cannot be brought up to date, prints the errors to stderr and returns
+ * false.
+ */
 export function buildCheckout() {
   if (isUpToDate()) return true;
   if (!hasCompiler()) {
@@ -81,8 +84,8 @@ function isSource(name) {
 
 /**
  * Returns the latest ctime of the matching files under a folder. Unlike mtime, ctime also advances
- * when an old file is copied over a newer one. A folder with matching files counts too, which
- * detects removed files.
+ * when an old file is copied over a newer one. The ctime of each folder with matching files is
+ * included, so that removing a file counts as a change.
  */
 function latestChangeMs(folder, matches) {
   let newest = 0;

@@ -2,7 +2,8 @@
  * Draws the README's picture of how the search finds the bug in Figure 8 of the Raft paper. The
  * injected bug is a leader that commits an entry of an older term because a majority has it. The
  * search runs random schedules until an invariant is violated, and the picture shows the shrunk
- * schedule. `npm run diagrams` runs this, and a test fails if the committed picture is out of date.
+ * schedule. `npm run diagrams` runs this script, and a test fails if the committed picture is out
+ * of date.
  */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -50,7 +51,7 @@ function pictureOf(found: Found, runs: number): string {
   return toSvg(film, undefined, { marks, notes: notesOf(found, runs) });
 }
 
-/** Records the intervals in which each server has a given entry. */
+/** Records the time intervals during which each server's log contains a given entry. */
 class EntryHolders {
   readonly law: Law;
   readonly #since = new Map<ServerId, number>();

@@ -1,7 +1,7 @@
 /**
  * The child process that searches for one mutant's bug. It receives a request, loads the mutated
- * code, and responds with its findings. It must not import the protocol before the loader is
- * registered.
+ * code, and responds with its findings. It must not import the Raft code until it has registered
+ * the module loader that substitutes the mutated files.
  */
 import { register } from 'node:module';
 import { performance } from 'node:perf_hooks';

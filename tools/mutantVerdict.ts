@@ -20,7 +20,8 @@ import type { MutantSearchRequest } from './mutantProcess.js';
 /** Says how a mutant was killed (its bug was detected), or that it survived. */
 export type MutantVerdict =
   /**
-   * Killed by random search, with `caught` out of `seeds` seeds. `runs` and `seconds` are medians.
+   * Killed by random search. Of the `seeds` seeds that were tried, `caught` found the bug. `runs`
+   * and `seconds` are medians.
    */
   | {
       readonly by: 'search';
@@ -50,7 +51,10 @@ const project = path.dirname(path.resolve(dist));
 const shrinkTimeMs = 120_000;
 const testTimeoutMs = 600_000;
 
-/** Returns the mutated built files by URL. Throws unless each change matches exactly once. */
+/**
+ * Applies a mutant's text changes to the built files, and returns the results by URL. Throws unless
+ * the text that each change replaces occurs exactly once.
+ */
 export function mutantSources({ id, text = [] }: Mutant): Record<string, string> {
   const sources: Record<string, string> = {};
   for (const change of text) {
@@ -83,7 +87,10 @@ export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise
  */
 const quickLimits: SearchLimits = { seeds: [1], runsMax: 300, msMax: 600_000, shrinkRunsMax: 0 };
 
-/** A fast `judgeMutant`: uses the pinned schedule or unit test if any, or else a short search. */
+/**
+ * A fast version of `judgeMutant`. It uses the mutant's pinned schedule or unit test if it has one,
+ * and otherwise runs a short search.
+ */
 export function judgeQuickly(mutant: Mutant): Promise<MutantVerdict> {
   const { pinned, unitTest } = mutant;
   if (pinned !== undefined) return searchVerdict(mutant, { ...quickLimits, seeds: [] });
@@ -145,7 +152,10 @@ function median(numbers: readonly number[]): number {
   return sorted[Math.floor((sorted.length - 1) / 2)]!;
 }
 
-/** Runs the search in a child process. Resolves with an error message if that gives no result. */
+/**
+ * Runs the search in a child process. Resolves with an error message if the process ends without a
+ * result.
+ */
 function searchInChildProcess(
   request: MutantSearchRequest,
   timeoutMs: number,
@@ -169,14 +179,20 @@ function searchInChildProcess(
   });
 }
 
-/** The test files that remove each part of each statechart in turn, and expect a failure. */
+/**
+ * The test files that remove each part of each statechart in turn, and check that some test notices
+ * the removal.
+ */
 export const removalTests = [
   'properties/removal.all.test.ts',
   'machines/progress.test.ts',
   'machines/installation.test.ts',
 ];
 
-/** Runs the removal tests. Returns a description of the failure, or undefined if they pass. */
+/**
+ * Runs the files in `removalTests`. Returns a description of the failure, or undefined if they
+ * pass.
+ */
 export async function runRemovalTests(): Promise<string | undefined> {
   const failed = await countFailedTests(removalTests, []);
   if (failed === 0) return undefined;
@@ -192,7 +208,10 @@ async function testVerdict(file: string, { text = [] }: Mutant): Promise<MutantV
     : { by: undefined, why: `missed, and ${file} passes` };
 }
 
-/** Returns how many tests of these files fail with the changes applied; undefined if none ran. */
+/**
+ * Runs these test files against the mutated sources, and returns how many tests fail. Returns
+ * undefined if no test ran.
+ */
 async function countFailedTests(
   files: readonly string[],
   changes: readonly TextChange[],

@@ -42,7 +42,7 @@ export interface MutantsOptions {
 }
 
 const pagePath = path.join('docs', 'mutants.md');
-/** The maximum number of runs for shrinking each seed's counterexample. */
+/** The maximum number of runs that may be spent on shrinking the counterexample of one seed. */
 const shrinkRunsMax = 100;
 
 async function main(options: MutantsOptions): Promise<number> {
@@ -80,7 +80,7 @@ async function judgeAll(
   const verdicts = new Map<string, MutantVerdict>();
   const queue = mutants.values();
   const judgeNext = async (): Promise<void> => {
-    // All workers share one iterator.
+    // All workers share one iterator, so each mutant is judged only once.
     for (const mutant of queue) {
       const verdict = await judge(mutant);
       verdicts.set(mutant.id, verdict);

@@ -10,7 +10,7 @@ import path from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-/** In dependency order: each script comes after those that it needs at load time. */
+/** The browser scripts, in dependency order: each comes after those that it needs at load time. */
 const scripts = [
   'elements',
   'runModel',
@@ -46,7 +46,7 @@ function stripModuleSyntax(code: string): string {
   return code.replaceAll(/^import \{[^}]*\} from '[^']*';\n/gmu, '').replaceAll(/^export /gmu, '');
 }
 
-/** A Vite plugin that provides the module to tests, because it has no source file. */
+/** A Vite plugin that provides `pageParts.js` to tests, because that module has no source file. */
 export function pagePartsPlugin(project: string) {
   const page = path.join(project, 'sim', 'page');
   const browser = path.join(page, 'browser');

@@ -1,6 +1,9 @@
 /** Formats one page of the API reference: an entry point's exports, with their doc comments. */
 
-/** The fields used here of API Extractor's model of an export or a member. */
+/**
+ * An export or a member, as API Extractor describes it. Only the fields that this file uses are
+ * declared.
+ */
 export interface ApiItem {
   readonly kind: string;
   readonly name?: string;
@@ -62,7 +65,10 @@ function excerptOf({ excerptTokens }: ApiItem): string {
   return excerptTokens.map(({ text }) => text).join('');
 }
 
-/** Formats a doc comment as in the source, on one line if it has only one. */
+/**
+ * Formats an item's doc comment as it would appear in source code. A comment with one line of text
+ * stays on one line.
+ */
 function formatComment({ docComment = '' }: ApiItem): string {
   const lines = docComment
     .split('\n')

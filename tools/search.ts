@@ -1,6 +1,6 @@
 /**
  * `npm run search`: searches with fresh seeds for schedules that violate an invariant, until it has
- * three or its time is up. It shrinks each, and saves the simplest under
+ * found three or its time is up. It shrinks each of them, and saves the simplest under
  * `properties/counterexamples`, where `npm test` replays it. With `--scenarios` it runs the
  * scenario tables instead.
  */
@@ -35,7 +35,8 @@ interface SearchOptions {
 const counterexamplesFolder = join('properties', 'counterexamples');
 
 /**
- * The number of runs in which every required event should occur. Shorter searches may miss some.
+ * A search with at least this many runs fails if an event that coverage requires never occurred.
+ * Shorter searches may miss some events by chance.
  */
 const coverageRunsMin = 3_000;
 

@@ -10,7 +10,10 @@ import { scenarios } from '../sim/scenarios/scenarios.js';
 const laws = [...raftLaws, ...clientLaws];
 const testCommand = 'npx vitest run --project properties properties';
 
-/** A scenario of either table, with its runner and its test file. */
+/**
+ * A scenario from one of the two scenario tables, with the function that runs it and the name of
+ * its test file.
+ */
 interface ScenarioRow {
   readonly row: string;
   readonly name: string;

@@ -20,7 +20,7 @@ interface EntryPoint {
   readonly types: string;
 }
 
-/** Returns the package's entry points that are code. */
+/** Returns those entry points of the package that export code. */
 function entryPoints(): readonly EntryPoint[] {
   const { exports } = JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')) as {
     readonly exports: Readonly<Record<string, string | { readonly types: string }>>;
@@ -55,7 +55,10 @@ export function writeReference(): ReadonlyMap<string, string> {
 const intro = `The exports of each entry point of the package, with their doc comments.
 \`npm run reference\` generates these pages, so every change to the public API shows here.`;
 
-/** Returns the opening doc comment of an entry point's source, without its name. */
+/**
+ * Returns the opening doc comment of an entry point's source file, with the entry point's name
+ * removed.
+ */
 function purposeOf(types: string): string {
   const source = types.replace(path.join(root, 'dist'), root).replace('.d.ts', '.ts');
   const [, text = ''] = /\/\*\*([^]*?)\*\//u.exec(readFileSync(source, 'utf8')) ?? [];

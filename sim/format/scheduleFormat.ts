@@ -38,7 +38,10 @@ const settings = Object.fromEntries(
   ]),
 );
 
-/** The schemas of the client settings. The minimum is 1, since 0 would reject every request. */
+/**
+ * The schemas of the client settings. Each setting must be at least 1, because with 0 the client
+ * would reject every request.
+ */
 const clientSettings = Object.fromEntries(
   Object.entries(simulatedClientSettings).map(([name, value]): [string, Schema] => [
     name,

@@ -18,7 +18,7 @@ export interface Schema {
   readonly type?: TypeName | readonly TypeName[];
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly required?: readonly string[];
-  /** The schema of unlisted properties; false forbids them. */
+  /** The schema of properties that are not listed in `properties`; false forbids them. */
   readonly additionalProperties?: false | Schema;
   readonly items?: Schema;
   readonly minItems?: number;
@@ -27,16 +27,22 @@ export interface Schema {
   readonly maximum?: number;
   readonly enum?: readonly Primitive[];
   readonly const?: Primitive;
-  /** A discriminated union of objects. The tag is the first property that is `const` in all. */
+  /**
+   * A discriminated union of objects. The tag is the first property that is `const` in every
+   * alternative.
+   */
   readonly oneOf?: readonly Schema[];
-  /** Any other union. */
+  /** A union without a tag. The value must match at least one alternative. */
   readonly anyOf?: readonly Schema[];
 }
 
 /** A validation error and its location. */
 export interface ValidationError {
   readonly path: readonly (string | number)[];
-  /** The actual and the expected value, such as `is 140, and has to be a number up to 100`. */
+  /**
+   * States what the value is and what was expected, as in `is 140, and has to be a number up to
+   * 100`.
+   */
   readonly message: string;
 }
 
@@ -179,7 +185,7 @@ function itemsText({ minItems, maxItems }: Schema): string {
 /** Maximum length of a value or name in an error message. */
 const excerptLengthMax = 40;
 
-/** Returns the start of a value, as JSON. */
+/** Formats a value as JSON, shortened for use in an error message. */
 function excerptOf(value: unknown): string {
   if (typeof value === 'number') return String(value);
   return truncate(jsonOf(value));
@@ -193,7 +199,7 @@ function jsonOf(value: unknown): string {
   try {
     return JSON.stringify(value) ?? 'nothing';
   } catch {
-    // Parsed JSON fails to stringify only if it is nested too deeply.
+    // A value that came from `JSON.parse` fails to stringify only if it is nested too deeply.
     return 'a deeply nested value';
   }
 }

@@ -29,7 +29,7 @@ const expectedTokens: Readonly<Record<ParserState, string>> = {
 };
 
 const whitespacePattern = /[ \t\n\r]*/uy;
-/** Punctuation, a literal, or the opening quote of a string. */
+/** Matches one token: punctuation, a literal, or the opening quote of a string. */
 const tokenPattern = /[{}[\],:"]|[^\s{}[\],:"]+/uy;
 const scalarPattern = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/u;
 

@@ -21,7 +21,10 @@ export interface GroupClientOptions {
   readonly clock: Clock;
   /** The groups' codec. Default: JSON. */
   readonly codec?: Codec | undefined;
-  /** The server in each group whose network location the client shares; see {@link ClientPort}. */
+  /**
+   * The number of the server that the client is co-located with in each group. That server's
+   * network faults also affect the client; see {@link ClientPort}.
+   */
   readonly beside?: number | undefined;
   /** The request timeout, in ms. */
   readonly timeoutMs: number;
@@ -30,7 +33,8 @@ export interface GroupClientOptions {
 }
 
 /**
- * Sends requests to several groups for a user or a server, with one production session per group.
+ * Sends requests to several groups, on behalf of a user or a server. It uses one production session
+ * client for each group.
  */
 export class GroupClient {
   readonly #options: GroupClientOptions;
@@ -40,7 +44,10 @@ export class GroupClient {
     this.#options = options;
   }
 
-  /** Sends one request; a state machine's error is a normal outcome. Returns an abort function. */
+  /**
+   * Sends one request, and returns a function that aborts it. If the state machine throws, the
+   * error is passed to `done` like any other outcome.
+   */
   send(group: string, kind: 'command' | 'query', request: unknown, done: OutcomeCallback) {
     const session = this.#sessions.get(group) ?? this.#sessionWith(group);
     this.#sessions.set(group, session);
@@ -71,7 +78,10 @@ export class GroupClient {
 
 /** Routing rules: how clients find the group that serves a request. */
 export interface Directions {
-  /** The partition that a command or query accesses. Each partition belongs to one group. */
+  /**
+   * Returns the data partition that a command or query accesses. Each partition belongs to one
+   * group.
+   */
   partOf(request: unknown): number | string;
   /**
    * Interprets a redirect. Returns the group to try next, an empty string to retry the same group,
@@ -91,7 +101,7 @@ export interface GroupClientsOptions {
   readonly clock: VirtualClock;
   readonly groups: ReadonlyMap<string, Simulation<any, any>>;
   readonly directions: Directions;
-  /** The group that a client tries when it knows no owner. */
+  /** The group that a client tries when it does not know which group owns the partition. */
   readonly first: string;
 }
 

@@ -1,4 +1,7 @@
-/** The simulated links from each group's servers to the other groups, and their partitions. */
+/**
+ * Simulates the links from each group's servers to the other groups, and network partitions between
+ * groups.
+ */
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
 import type { Clock } from '../../actors/time/clock.js';
 import type { ServerId } from '../../machines/entry.js';
@@ -11,12 +14,15 @@ import { GroupClient, type GroupClientOptions } from './groupClients.js';
 import { SyncPromise } from './syncPromise.js';
 
 /**
- * The lowest client number that server processes use. Each incarnation of the processes has its own
- * block of this many numbers.
+ * The lowest client number that servers use for their requests to other groups. It is also the size
+ * of a block of numbers: each incarnation of the server processes uses its own block.
  */
 const clientNumberBase = 1_024;
 
-/** Timeout of requests between groups, in virtual ms. Short, so that brief outages trigger it. */
+/**
+ * The timeout of requests between groups, in virtual ms. It is short, so that even brief outages
+ * trigger it.
+ */
 const timeoutMs = 250;
 
 export class GroupLinks {
@@ -42,8 +48,8 @@ export class GroupLinks {
   }
 
   /**
-   * Returns the `execute` function for the process that is about to start on a server. It handles
-   * responses only while the process runs, and stops retrying when the process ends.
+   * Returns the function with which a server's next process executes commands in other groups. The
+   * function handles responses only while that process runs, and stops retrying when it ends.
    */
   connect(group: string, id: ServerId): (to: string, command: unknown) => SyncPromise<unknown> {
     const serverKey = `${group} ${id}`;

@@ -20,11 +20,14 @@ export interface GroupsWatch {
    * Whether work is still pending. The fault-free final phase of the run waits for it to finish.
    */
   isWaiting?(): boolean;
-  /** Liveness check: faults have ended, every group has a quorum, and pending work has had time. */
+  /**
+   * Checks liveness. Called once the faults have ended, every group has a quorum, and pending work
+   * has had time to finish.
+   */
   allLeftAlone?(): string | undefined;
   /** Called at the end of a run without violations, with the history of all client operations. */
   ended?(history: readonly Operation[]): string | undefined;
-  /** Coverage counters for the situations that exercise the invariant. */
+  /** Coverage counters: how often each situation that exercises the invariant occurred. */
   readonly sometimes: Readonly<Record<string, number>>;
 }
 

@@ -32,7 +32,7 @@ export interface GroupServer {
 
 export interface SimulatedGroupsOptions<C> {
   readonly schedule: GroupsSchedule<C>;
-  /** Default: 0. */
+  /** The random seed. Default 0. */
   readonly seed?: number | undefined;
   readonly stateMachine: (server: GroupServer) => StateMachine<any, any, any, any>;
   readonly directions: Directions;
@@ -44,7 +44,7 @@ export interface SimulatedGroupsOptions<C> {
   readonly machine?: typeof serverMachine | undefined;
 }
 
-/** How often the end of a run checks whether work is still pending, in virtual ms. */
+/** The interval between checks for pending work at the end of a run, in virtual ms. */
 const pollMs = 20;
 /** The minimum time that pending work gets to finish at the end of a run, in virtual ms. */
 const drainTimeoutMs = 6_000;
@@ -79,7 +79,7 @@ export class SimulatedGroups<C = any, R = any> {
     return this.#clock.nowMs;
   }
 
-  /** The shared clock, for scheduling activity outside the groups. */
+  /** The clock that all groups share. Use it to schedule activity outside the groups. */
   get clock(): VirtualClock {
     return this.#clock;
   }
@@ -232,7 +232,10 @@ function observeGroup(
   };
 }
 
-/** A pseudo-invariant that only records whether a group made progress after the faults ended. */
+/**
+ * Returns an invariant that never fails. It only calls `onRecovered` if the group made progress
+ * after the faults ended.
+ */
 function recoveryObserverOf(onRecovered: () => void): Law {
   const leftAlone = (tookMs: number | undefined) => {
     if (tookMs !== undefined) onRecovered();

@@ -27,14 +27,19 @@ import type { Verdict, Violated } from './verdict.js';
 export interface StuckOperation<S> {
   readonly index: number;
   readonly key: string | undefined;
-  /** The length of the longest valid order, out of `total` operations. */
+  /**
+   * The number of operations in the longest valid order. `total` is the number of all operations.
+   */
   readonly orderLength: number;
   readonly total: number;
-  /** The states in which the operation was tried. */
+  /** The model states in which the search tried the operation. */
   readonly states: readonly S[];
 }
 
-/** Maximum length of a displayed value. Longer values are cut around their first difference. */
+/**
+ * Maximum length of a displayed value. Of longer values, only the part around the first difference
+ * is shown.
+ */
 const valueLengthMax = 60;
 /** The number of characters shown before the first difference. */
 const contextLength = 12;
@@ -86,8 +91,8 @@ export interface Limits {
 }
 
 /**
- * A million configurations take a few hundred megabytes and about ten seconds on a hard history.
- * Most histories need about one configuration per operation.
+ * The default limits. On a hard history, a million configurations take a few hundred megabytes and
+ * about ten seconds. Most histories need about one configuration per operation.
  */
 export const defaultLimits: Limits = { states: 1_000_000 };
 
@@ -96,7 +101,8 @@ interface PartitionOrder {
 }
 
 /**
- * Checks a history, partitioned by the model's keys. Reports the first violated partition.
+ * Checks a history for linearizability, separately for each of the model's keys. Reports the first
+ * key that has a violation.
  * @throws RangeError if an operation returned before it was called
  */
 export function checkLinearizable<S, I, O>(
@@ -146,7 +152,10 @@ function partitionsOf<S, I, O>(
 class Partition<S, I, O> {
   readonly #history: readonly Operation<I, O>[];
   readonly #model: Model<S, I, O>;
-  /** Indexes into the history: completed operations first, then unknown ones. */
+  /**
+   * The history indexes of this key's operations: first the completed ones, then those with an
+   * unknown outcome.
+   */
   readonly #indexes: readonly number[];
   readonly #completed: readonly number[];
   readonly #unknown: readonly number[];
@@ -167,7 +176,10 @@ class Partition<S, I, O> {
     this.#indexes = [...this.#completed, ...this.#unknown];
   }
 
-  /** Whether the effect of this unknown operation could be seen by an operation that may follow. */
+  /**
+   * Whether an operation with an unknown outcome could be observed by an operation that may come
+   * after it.
+   */
   #isObservable(index: number, others: readonly number[]): boolean {
     const { input, called } = this.#history[index]!;
     return others.some((other) => {

@@ -33,8 +33,9 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
 };
 
 /**
- * Whether `wanted` can be built by appending to `state` or to the value of a put. Each append may
- * be used any number of times: that is fast, but accepts some unreachable values too.
+ * Whether `wanted` can be built by appending to `state` or to the value of a put. The check lets
+ * each append be used any number of times. That makes it fast, but it also accepts some unreachable
+ * values.
  */
 function isReachable(state: string, wanted: string, between: readonly KvInput[]): boolean {
   const starts = wanted.startsWith(state) ? [state.length] : [];

@@ -3,7 +3,7 @@ import { draw } from '../random.js';
 import type { KvInput, KvValue } from './kv.js';
 import type { Operation } from './operation.js';
 
-/** A defect that the store shows once, near the middle of the history. */
+/** A bug that the generated history contains once, near its middle. */
 export type KvDefect = 'staleRead' | 'lostAppend' | 'duplicatedAppend';
 
 export interface KvHistoryOptions {
@@ -98,7 +98,10 @@ function defectIndex(planned: readonly PlannedOperation[], defect: KvDefect | un
   });
 }
 
-/** Whether this is a get whose preceding write is an append that returned before the get began. */
+/**
+ * Whether the operation is a get that follows an append: the latest earlier write must be an append
+ * that returned before the get began.
+ */
 function isAfterAppend({ called, input }: PlannedOperation, before: readonly PlannedOperation[]) {
   const last = before.findLast((other) => other.input.type !== 'get');
   return input.type === 'get' && last?.input.type === 'append' && last.returned < called;

@@ -18,21 +18,23 @@ export interface Model<S, I, O> {
    */
   key?(input: I): string | undefined;
   /**
-   * Returns a primitive key that is equal for two states exactly if they are equivalent. Not needed
-   * if states are primitives. Without it, objects are compared by identity, which is slow but
-   * correct.
+   * Returns a primitive value that identifies a state: two states get the same value exactly if
+   * they are equivalent. Not needed if states are primitives. Without this method, objects are
+   * compared by identity, which is slow but correct.
    */
   canonical?(state: S): unknown;
   /** Returns the expected result of an operation in a state, for explanations. */
   answer?(state: S, input: I): O | undefined;
   /**
-   * Pruning hint. Returns false only if no sequence of operations from `between` leads from `state`
-   * to one in which `input` returns `output`. `between` includes the operation itself.
+   * Whether `input` could still return `output`; used to prune the search. Must return false only
+   * if no sequence of operations from `between` leads from `state` to a state with that result.
+   * `between` includes the operation itself.
    */
   mayAnswer?(state: S, input: I, output: O, between: readonly I[]): boolean;
   /**
-   * Pruning hint for an operation with an unknown outcome. Returns false only if `observer` would
-   * behave the same had the operation never taken effect. Unobserved operations are ignored.
+   * Whether `observer` could see the effect of `input`, an operation with an unknown outcome. Must
+   * return false only if `observer` would behave the same had the operation never taken effect. The
+   * search ignores unknown operations that nothing observes.
    */
   isShownBy?(input: I, observer: Operation<I, O>): boolean;
 }

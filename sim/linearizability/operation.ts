@@ -14,7 +14,7 @@ export interface Operation<I = unknown, O = unknown> {
   readonly input: I;
   /** The result. Undefined matches any result. */
   readonly output?: O;
-  /** Invocation time, in ms of a clock that all clients share. */
+  /** The time at which the operation was invoked, in ms, on a clock that all clients share. */
   readonly called: number;
   readonly returned?: number;
   readonly outcome: 'done' | 'notDone' | 'unknown';

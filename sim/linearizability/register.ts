@@ -54,7 +54,10 @@ function requiredState(input: RegisterInput, output: RegisterOutput): RegisterVa
   return input.type === 'cas' && output === true ? input.expected : undefined;
 }
 
-/** A write can be observed by an operation that sees its value, and by a failed cas. */
+/**
+ * Whether another operation can observe a write, either by seeing its value or by being a
+ * compare-and-set that failed.
+ */
 function isObservedBy(
   value: RegisterValue,
   { input, output }: Operation<RegisterInput, RegisterOutput>,

@@ -1,7 +1,10 @@
 /** The model of a counter that clients add to, which is the simulator's default state machine. */
 import type { Model } from './model.js';
 
-/** An input is the amount to add, or undefined for a read. Both return the new sum. */
+/**
+ * The model of the counter. An input is the amount to add, or undefined for a read. Additions and
+ * reads both return the resulting sum.
+ */
 export const runningSum: Model<number, number | undefined, number> = {
   initial: 0,
   step(state, amount = 0, output) {
@@ -22,7 +25,7 @@ export const runningSum: Model<number, number | undefined, number> = {
 
 export type SumInput = { readonly type: 'add'; readonly value: number } | { readonly type: 'read' };
 
-/** The running sum in the format of history files, where each operation has a type. */
+/** The same model as `runningSum`, but for history files, in which each input has a `type`. */
 export const sum: Model<number, SumInput, number> = {
   initial: runningSum.initial,
   step: (state, input, output) => runningSum.step(state, addedBy(input), output),

@@ -43,7 +43,8 @@ export class Timeline {
       const { called, returned } = intervals[position >>> 1]!;
       return position & 1 ? returned : called;
     };
-    // At equal times calls come first, so that operations that share an instant overlap.
+    // Sort calls before returns at equal times, so that operations which share an instant count as
+    // concurrent.
     const events = Int32Array.from({ length: 2 * intervals.length }, (_, event) => event);
     events.sort((a, b) => timeOf(a) - timeOf(b) || (a & 1) - (b & 1) || a - b);
     for (const [i, event] of events.entries()) this.#put(i + 1, event, timeOf(event));
@@ -84,7 +85,10 @@ export class Timeline {
     return this.#calls[operation]!;
   }
 
-  /** Returns the position of the first remaining return. Later calls cannot be linearized yet. */
+  /**
+   * Returns the position of the first remaining return. Operations that are called after it cannot
+   * be linearized yet.
+   */
   firstReturn(): number {
     let position = this.first;
     while (!this.isReturn(position)) position = this.#next[position]!;
@@ -146,9 +150,12 @@ class StateIds<S, I, O> {
   }
 }
 
-/** Look-ahead checks each of the next 8 operations that return a result. */
+/** The look-ahead checks this many of the next operations that return a result, skipping none. */
 const denseCheckCount = 8;
-/** After those, it checks only the 16th, 32nd and 64th, which still reveal a lasting error. */
+/**
+ * The furthest operation that the look-ahead checks. Beyond `denseCheckCount` it checks only the
+ * 16th, 32nd and 64th, which is enough to find a wrong order whose effect persists.
+ */
 const lookAheadMax = 64;
 
 /**
@@ -202,8 +209,8 @@ class LookAhead<S, I, O> {
   }
 
   /**
-   * Adds to `between` the unknown operations, starting at index `from`, that may precede
-   * `position`. Returns the index at which the next call should continue.
+   * Adds to `between` the operations with an unknown outcome that may precede `position`. Starts at
+   * index `from` of those operations, and returns the `from` for the next call.
    */
   #addUnknown(between: I[], from: number, position: number): number {
     for (let i = from; i < this.#unknown.length; i++) {
@@ -222,14 +229,23 @@ function isChecked(ordinal: number): boolean {
 /** A configuration from which the search cannot continue. */
 export interface DeadEnd<S> {
   readonly state: S;
-  /** The operations whose results are impossible here. The first one proves the dead end. */
+  /**
+   * The operations that cannot return their results in this state. The first of them alone proves
+   * that this is a dead end.
+   */
   readonly stuck: readonly number[];
 }
 
-/** The result of a search. Completed operations are numbered from 0, followed by unknown ones. */
+/**
+ * The result of a search. Operations are numbered from 0: first the completed ones, then those with
+ * an unknown outcome.
+ */
 export type SearchResult<S> =
   | { readonly type: 'order'; readonly order: readonly number[] }
-  /** No linearization exists. `order` leads to the first of the deepest dead ends. */
+  /**
+   * No linearization exists. `order` is the order of operations that got furthest before a dead end
+   * (the first one found, if there are several).
+   */
   | {
       readonly type: 'none';
       readonly order: readonly number[];
@@ -254,11 +270,14 @@ export class LinearizationSearch<S, I, O> {
   #completedCount = 0;
   #deepestCount = -1;
   #deadEnds: DeadEnd<S>[] = [];
-  /** The order that leads to the first dead end, and how much of it the current order shares. */
+  /**
+   * The order of operations that got furthest before a dead end. `#commonPrefixLength` is the
+   * length of the prefix that it shares with the current order.
+   */
   readonly #longest: number[] = [];
   #commonPrefixLength = 0;
 
-  /** `unknown` must be sorted by call time. */
+  /** `unknown` holds the operations with an unknown outcome, and must be sorted by call time. */
   constructor(
     model: Model<S, I, O>,
     completed: readonly CompletedOperation<I, O>[],
@@ -391,7 +410,10 @@ export class LinearizationSearch<S, I, O> {
     this.#deadEnds.push({ state, stuck });
   }
 
-  /** Returns the operation that returns first, then other candidates with impossible results. */
+  /**
+   * Returns the operations to report for a dead end: the remaining one with the earliest return,
+   * then every other candidate whose result is impossible in the current state.
+   */
   #stuckOperations(): number[] {
     const firstToReturn = this.#timeline.operationAt(this.#timeline.firstReturn());
     const stuck = [firstToReturn];

@@ -3,14 +3,17 @@
 /** The history is linearizable. */
 export interface Linearizable {
   readonly verdict: 'linearizable';
-  /** A valid linearization. It includes unknown operations only where they are needed. */
+  /**
+   * A valid linearization. It includes operations with an unknown outcome only where they are
+   * needed to explain a result.
+   */
   readonly order: readonly number[];
 }
 
 /** The history is not linearizable. */
 export interface Violated {
   readonly verdict: 'violated';
-  /** The violated partition, if the model has keys. */
+  /** The key whose operations are not linearizable, if the model has keys. */
   readonly key?: string;
   /** The longest valid order that the search found. */
   readonly longest: readonly number[];

@@ -11,11 +11,14 @@ import { draw } from '../random.js';
 const wordBits = 32;
 const fullWord = 0xffffffff;
 /**
- * The header of an entry: two hash halves, the state, the previous entry in its bucket, and the
- * offset and length of its part of the completed bitset.
+ * The number of words in an entry's header. They hold the two halves of the hash, the state, the
+ * previous entry in the same bucket, and the offset and length of the stored range of `#completed`.
  */
 const headerWords = 6;
-/** Limits the entries to 1 GiB in total, because growing the array copies all of them. */
+/**
+ * The maximum total size of the entries, in words (1 GiB). There is a limit because growing the
+ * array copies all entries.
+ */
 const wordsMax = 2 ** 28;
 
 function zobrist(i: number): number {
@@ -24,7 +27,10 @@ function zobrist(i: number): number {
 
 export class VisitedConfigurations {
   readonly #limit: number;
-  /** Bitsets of the completed and the unknown operations that are currently linearized. */
+  /**
+   * A bitset of the completed operations that are currently linearized. `#unknown` is the same for
+   * operations with an unknown outcome.
+   */
   readonly #completed: Uint32Array;
   readonly #unknown: Uint32Array;
   /**
@@ -76,7 +82,10 @@ export class VisitedConfigurations {
     while (this.#last > this.#first && this.#completed[this.#last - 1] === 0) this.#last--;
   }
 
-  /** Adds or removes an unknown operation. These are numbered from 0. */
+  /**
+   * Adds an operation with an unknown outcome to the current configuration, or removes it. These
+   * operations have their own numbering, from 0.
+   */
   toggleUnknown(operation: number): void {
     this.#unknown[operation >>> 5]! ^= 1 << (operation & 31);
   }
@@ -85,7 +94,10 @@ export class VisitedConfigurations {
     return (this.#unknown[operation >>> 5]! & (1 << (operation & 31))) !== 0;
   }
 
-  /** Stores the current configuration. Returns false if it was visited. Requires `!isFull`. */
+  /**
+   * Stores the current configuration. Returns false if it was already visited. Must not be called
+   * once `isFull` is true.
+   */
   add(state: number): boolean {
     const low = (this.#hashLow ^ Math.imul(state + 1, 0x9e3779b1)) >>> 0;
     const high = (this.#hashHigh ^ Math.imul(state + 1, 0x85ebca6b)) >>> 0;
@@ -99,7 +111,10 @@ export class VisitedConfigurations {
     return true;
   }
 
-  /** Whether the entry at `offset` subsumes the current configuration, by exact comparison. */
+  /**
+   * Whether the current configuration counts as visited because of the entry at `offset`. Compares
+   * their contents, not just their hashes.
+   */
   #subsumes(offset: number, state: number): boolean {
     const entries = this.#entries;
     const length = this.#last - this.#first;

@@ -4,7 +4,10 @@
 export interface OutgoingMessage {
   readonly from: number;
   readonly to: number;
-  /** The link, and the message's sequence number on it. They are the key for its random draws. */
+  /**
+   * The number of the link. Together with the message's sequence number on that link, it is the key
+   * for the message's random draws.
+   */
   readonly link: number;
   readonly number: number;
   /** The message type, such as `AppendEntriesRequest`. */
@@ -14,12 +17,14 @@ export interface OutgoingMessage {
   /** Added latency, in ms. */
   extraMs: number;
   readonly copies: Duplicate[];
-  /** Callbacks of the faults that delayed the message, called on delivery. */
+  /**
+   * Callbacks that run when the message is delivered. They belong to the faults that delayed it.
+   */
   readonly tellOnArrival: (() => void)[];
 }
 
 export interface Duplicate {
-  /** Delay after the first delivery, in ms. */
+  /** How long after the original message the duplicate is delivered, in ms. */
   readonly laterMs: number;
   /** Called when the duplicate is delivered. */
   readonly arrived: () => void;
@@ -29,16 +34,16 @@ export interface Duplicate {
 export interface ConnectionMessage {
   readonly from: number;
   readonly to: number;
-  /** The random draw for this message. */
+  /** The random number that faults use to decide what happens to this message. */
   readonly drawn: number;
   isBroken: boolean;
   extraMs: number;
 }
 
 export interface NetworkFault {
-  /** Whether the link drops all messages. */
+  /** Whether the fault drops all messages on this link. */
   readonly cuts?: (from: number, to: number) => boolean;
-  /** Whether the link is unreliable, although some messages may pass. */
+  /** Whether the fault makes this link unreliable. Some messages may still pass. */
   readonly impairs?: (from: number, to: number) => boolean;
   /** Returns true to hold back an arriving message. The fault calls `resume` when it heals. */
   readonly holds?: (from: number, to: number, resume: () => void) => boolean;

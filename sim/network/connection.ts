@@ -48,13 +48,16 @@ export interface SimulatedConnectionOptions {
   readonly key: readonly [link: number, count: number];
   readonly from: ConnectionEnd;
   readonly to: ConnectionEnd;
-  /** The servers at which the two ends are located. Cutting their link cuts the connection. */
+  /**
+   * The numbers of the servers at the two ends. A fault that cuts the link between these servers
+   * also cuts the connection.
+   */
   readonly between: readonly [from: number, to: number];
   /** The term of the leader that the requests are meant for; 0 for any leader. */
   readonly term: number;
   /** Called for each arriving request. Returns false if there is no listener. */
   readonly onRequest: (request: Forwarded) => boolean;
-  /** Called when the connection breaks, unless the dialer has closed it. */
+  /** Called when the connection breaks, unless the side that opened it has already closed it. */
   readonly onEnded?: (() => void) | undefined;
 }
 
@@ -77,7 +80,10 @@ export class SimulatedConnection implements ForwardStream {
   readonly #responses: Direction;
   #messageCount = 0;
   #isBroken: boolean;
-  /** Whether the dialer has closed the connection. Requests already sent still arrive. */
+  /**
+   * Whether the side that opened the connection has closed it. Requests that were already sent
+   * still arrive.
+   */
   #isClosed = false;
 
   constructor(options: SimulatedConnectionOptions) {
@@ -122,7 +128,7 @@ export class SimulatedConnection implements ForwardStream {
     this.#pending.settleAll(transportResponses.streamEnded);
   }
 
-  /** Breaks the connection, and notifies the dialer if it is still running. */
+  /** Breaks the connection, and notifies the side that opened it, if that side is still running. */
   end(): void {
     if (this.#isBroken) return;
     this.#isBroken = true;

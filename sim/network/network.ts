@@ -32,7 +32,10 @@ export interface HandshakesOptions {
 
 /** Simulates the transport handshake, which admits or rejects peers and notifies removed ones. */
 export class Handshakes {
-  /** Whether servers learn and persist store ids from handshakes, instead of sharing one table. */
+  /**
+   * Whether each server learns its peers' store ids from handshakes, and persists them. If false,
+   * all servers share one table of store ids.
+   */
   areTold = false;
   readonly #options: HandshakesOptions;
   readonly #stores: StoreIds = new Map();
@@ -68,7 +71,8 @@ export class Handshakes {
   }
 
   /**
-   * Whether server `from` accepts the current store id of `to`. True if `to` has not opened yet.
+   * Whether server `from` accepts the current store id of server `to`. Also true if `to` has not
+   * opened its transport yet.
    */
   accepts(from: number, to: number): boolean {
     const { ids, endpoints } = this.#options;
@@ -76,7 +80,10 @@ export class Handshakes {
     return remote === undefined || endpoints[from]!.hands!.accepts(ids[to]!, remote.storeId);
   }
 
-  /** Whether server `to` admits `from` with this store id. If `from` was removed, tells it so. */
+  /**
+   * Whether server `to` admits server `from` with this store id. If `from` has been removed from
+   * the cluster, it is sent a notice of its removal.
+   */
   admits(to: number, from: number, storeId: string): boolean {
     const { ids, endpoints } = this.#options;
     const verifier = endpoints[to]!.hands!;
@@ -245,8 +252,9 @@ export class Network {
   }
 
   /**
-   * Connects a client to a server. The network faults of server `beside` also affect the client; if
-   * no server has that number, none do. `onEnded` is called when the connection breaks.
+   * Connects a client to server `to`. The network faults of server `beside` also affect the client.
+   * If no server has that number, no network faults affect it. `onEnded` is called when the
+   * connection breaks.
    */
   connect(client: number, to: number, onEnded: () => void, beside?: number): SimulatedConnection {
     const count = this.#ids.length;
@@ -255,7 +263,10 @@ export class Network {
     return this.#dial(end, ends, 0, (endpoint) => endpoint.clients$, onEnded);
   }
 
-  /** Calls `listener` once, when a matching message is next sent, even if it is then lost. */
+  /**
+   * Calls `listener` once, the next time that a matching message is sent. It does not matter
+   * whether the message arrives.
+   */
   onceSent(matches: (message: Message) => boolean, listener: (from: number) => void): void {
     this.#sendListeners.push({ matches, listener });
   }

@@ -27,7 +27,7 @@ export class PeerVerifier {
     if (!stores.has(serverId)) stores.set(serverId, storeId);
   }
 
-  /** Sets the peers that the log allows. */
+  /** Sets which peers are acceptable, according to the membership recorded in the log. */
   reach(reach: Reach): void {
     this.#reach = reach;
   }

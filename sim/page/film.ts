@@ -47,7 +47,7 @@ export function film<C, R>({ until, model, ...options }: FilmOptions<C, R>): Fil
   const running = new Set<ServerId>();
   let simulation: Simulation<C, R> | undefined;
   const onEvent = (event: TraceEvent) => {
-    // A process that is now down died just after the previous event.
+    // If a process is found to be down now, it died just after the previous event.
     const at = trace.at(-1)?.at ?? 0;
     for (const { id, isUp } of simulation?.view() ?? []) {
       const isRestart = event.type === 'step' && event.event === 'Restart' && event.server === id;

@@ -8,13 +8,19 @@ export interface Linearization {
   readonly verdict: 'linearizable' | 'violated' | 'undecided';
   /** The linearization point of each operation, in virtual ms, by index in the history. */
   readonly moments: ReadonlyMap<number, number>;
-  /** The indexes of the operations that cannot follow the linearized ones. */
+  /**
+   * The history indexes of the operations whose results are impossible after the longest valid
+   * order.
+   */
   readonly stuckAt: readonly number[];
   /** Explains a violation in one line. */
   readonly explanation?: string;
 }
 
-/** The checker's limit on configurations. It is low, so that a page takes about a second. */
+/**
+ * The maximum number of configurations that the checker may visit. It is low, so that generating a
+ * page takes about a second.
+ */
 const statesMax = 100_000;
 
 /** Checks a history, and returns the linearization points of the longest valid order. */

@@ -95,11 +95,11 @@ export interface PageEvent {
   /** The lane of the server, from 0; -1 if the event has no server. */
   readonly lane: number;
   readonly title: string;
-  /** A summary of what the event changed; omitted if nothing. */
+  /** A summary of what the event changed. Omitted if it changed nothing. */
   readonly says?: string;
   /** Set for a milestone: leadership was won or lost, or a fault started or healed. */
   readonly isTurn?: true;
-  /** For a step, the server's state afterwards. */
+  /** The server's role after a step. This field and the next six are set only for steps. */
   readonly role?: string;
   readonly state?: string;
   readonly term?: number;
@@ -177,17 +177,19 @@ export interface RoleSpan {
   readonly term: number;
 }
 
-/** The last index and the commit index of a log, from this time on. */
+/** The last index and the commit index of a server's log, from one point in time until the next. */
 export interface LogPoint {
   readonly at: number;
   readonly lastIndex: number;
   readonly commitIndex: number;
 }
 
-/** A server: its roles and the growth of its log over time. */
+/** The lane of one server, which shows its roles and the growth of its log over time. */
 export interface Lane {
   readonly id: ServerId;
-  /** The server's roles over time, in order. Between two spans that do not touch, it was down. */
+  /**
+   * The server's roles over time, in order. A gap between two spans means that the server was down.
+   */
   readonly spans: readonly RoleSpan[];
   readonly log: readonly LogPoint[];
 }
@@ -232,7 +234,7 @@ export interface Arrow {
   readonly event: number;
   readonly from: number;
   readonly to: number;
-  /** The times at which it was sent, and arrived or was lost, in virtual ms. */
+  /** The time at which the message was sent, in virtual ms. `at` is when it arrived or was lost. */
   readonly sentAt: number;
   readonly at: number;
   readonly about: 'election' | 'entries' | 'snapshot';
@@ -255,7 +257,10 @@ function arrowsOf(servers: readonly ServerId[], trace: readonly TraceEvent[]): A
   });
 }
 
-/** Returns the time of the causing event, if that is a step of the sender. */
+/**
+ * Returns the time at which a message was sent, which is the time of the event `cause`. Returns
+ * undefined if that event is not a step of the sender.
+ */
 function sentMs(trace: readonly TraceEvent[], cause: number, sender: ServerId): number | undefined {
   const step = trace[cause - 1];
   return step?.type === 'step' && step.server === sender ? step.at : undefined;
@@ -273,7 +278,7 @@ export interface Band {
   /** The time range, in virtual ms. `to` is the end of the run if the fault never healed. */
   readonly from: number;
   readonly to: number;
-  /** The affected lanes, from 0. A fault without a target affects all. */
+  /** The indexes of the affected lanes. A fault without a target server affects all lanes. */
   readonly lanes: readonly number[];
   /** The index of the event that started the fault. */
   readonly event: number;

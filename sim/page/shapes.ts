@@ -1,6 +1,6 @@
 /**
- * The parts of the SVG diagram of a run: time scale, label placement, heading, messages, lanes,
- * faults and client operations.
+ * Draws the parts of a run's SVG diagram: the time axis, heading, messages, lanes, faults and
+ * client operations. Also places their labels.
  */
 
 import { maxOf } from '../../machines/arrays.js';
@@ -79,7 +79,7 @@ export interface LabelBox {
   readonly bottom: number;
 }
 
-/** The maximum shift of a label, and its minimum distance from a line, in px. */
+/** How far a label may be moved to avoid lines, and how far it must stay from a line, in px. */
 const shiftMaxPx = 90;
 const clearancePx = 4;
 
@@ -121,7 +121,10 @@ export interface HeadlineBounds {
 }
 
 const lineHeight = 18;
-/** The detail of a violation may contain user values of any length, so it is cut to two lines. */
+/**
+ * The maximum number of lines for a violation's detail. The detail may contain user values of any
+ * length.
+ */
 const detailLinesMax = 2;
 
 /** Summarizes the result of a run. */
@@ -198,7 +201,9 @@ export interface MessageShapes {
   readonly lines: readonly LineSegment[];
   /** The kinds of messages drawn, for the legend. */
   readonly kinds: ReadonlySet<string>;
-  /** The number of significant messages omitted because of the limit. */
+  /**
+   * The number of messages that changed a server's state but are not drawn, because of `arrowsMax`.
+   */
   readonly leftOut: number;
 }
 
@@ -296,7 +301,10 @@ export function laneShapes(run: PageRun, scale: Scale, layout: LaneLayout): stri
   });
 }
 
-/** Draws marks under the logs, with labels that avoid the message arrows where possible. */
+/**
+ * Draws the marks that highlight log entries, each under its server's log. Their labels avoid the
+ * message arrows where possible.
+ */
 export function markShapes(
   run: PageRun,
   marks: readonly { server: string; from: number; to: number; said: string }[],

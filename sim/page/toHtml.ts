@@ -40,7 +40,10 @@ function scriptText(json: string): string {
   return json.replaceAll('<', '\\u003c');
 }
 
-/** Returns the CSS of both themes. The system's scheme applies unless the button overrides it. */
+/**
+ * Returns the CSS of the light and the dark theme. The system's colour scheme selects one, unless
+ * the user overrides it with the theme button.
+ */
 function themeStyles(): string {
   const [lightProperties, darkProperties] = [
     customProperties(lightPalette),
@@ -67,7 +70,7 @@ function header(run: PageRun): string[] {
     `<p id="where">Violated at ${violation.at} ms by ${escapeXml(violation.server)}: ` +
       `${escapeXml(violation.detail)} </p>`,
   ];
-  // A linearizability violation already has the explanation as its detail.
+  // Do not show the explanation twice: a linearizability violation already has it as its detail.
   const showsExplanation = explanation !== undefined && violation?.detail !== explanation;
   return [
     '<header>',

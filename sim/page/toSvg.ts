@@ -38,13 +38,13 @@ export interface LogMark extends TimeRange {
 
 /** Annotations to add to a diagram. */
 export interface Annotations {
-  /** Drawn in red under the logs. */
+  /** Log entries to highlight. They are drawn in red under the logs. */
   readonly marks?: readonly LogMark[];
   /** Lines of text under the diagram. */
   readonly notes?: readonly string[];
 }
 
-/** The layout, in px. */
+/** The width and margins of the diagram, in px. */
 const width = 880;
 const margin = 14;
 const left = 54;
@@ -54,14 +54,19 @@ const laneHeight = 76;
 const barHeight = 17;
 const lineHeight = 18;
 const axisHeight = 34;
-/** For a failing run, the default range covers at most this many final events. */
+/**
+ * The maximum number of events that the diagram of a failing run shows by default. It shows the
+ * last ones.
+ */
 const eventsMax = 600;
 
 /**
- * Returns the diagram of a run, or of `range`. The default range is the whole run; for a failing
- * run it starts shortly before the first fault and covers at most the last 600 events. Messages
- * that changed nothing are omitted. If more than 400 remain, those with entries are dropped and the
- * rest sampled, and a note gives the count.
+ * Returns the SVG diagram of a run, or of the part within `range`. The default range is the whole
+ * run. For a failing run, it starts shortly before the first fault and covers at most the last 600
+ * events.
+ *
+ * Messages that changed nothing are omitted. If more than 400 messages remain, those that carry
+ * entries are dropped and the rest are sampled. A note then says how many were left out.
  */
 export function toSvg(film: Film, range?: TimeRange, annotations: Annotations = {}): string {
   const run = pageRun(film);

@@ -1,6 +1,7 @@
 /**
- * The clerks of the labs: key-value clients that make one call at a time and retry forever. Each is
- * a production session client. Their calls form the history that is checked at the end.
+ * Key-value clients ("clerks" in the MIT 6.824 labs) that make one call at a time and retry
+ * forever. Each is a production session client. Their calls form the history that is checked at the
+ * end.
  */
 
 import { jsonCodec } from '../../actors/applying/stateMachine.js';
@@ -36,7 +37,10 @@ export class Clerks {
     this.#history = new CallHistory(lab.clock);
   }
 
-  /** Creates a client that shares the partitions of server `beside` (default: round-robin). */
+  /**
+   * Creates a client that is on the same side of every network partition as server `beside`. By
+   * default, clients are assigned to servers round-robin.
+   */
   clerk(beside?: number): Clerk {
     const { servers } = this.#lab;
     const round = this.#clerkCount++;

@@ -1,4 +1,4 @@
-/** The key-value rows of the scenario table (K1 to K22). */
+/** The key-value store tests of the MIT 6.824 labs: rows K1 to K22 of the scenario table. */
 import { type Clerk, Clerks } from './clerks.js';
 import { kvMachine } from './lab/kvMachine.js';
 import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
@@ -13,14 +13,18 @@ const roundMs = 5_000;
 const settledWithinMs = 10_000;
 
 /**
- * The labs limit the Raft state to 1,000 bytes, about ten of our entries. Segments are small,
- * because compaction deletes only whole segments and a restart loads all that remain.
+ * Settings that keep the log small. The labs limit the Raft state to 1,000 bytes, which is about
+ * ten of our entries. Segments are small, because compaction deletes only whole segments and a
+ * restart loads all that remain.
  */
 const limitedLog = {
   settings: { snapshotAfterEntries: 10, trailingEntriesMax: 0 },
   segmentBytes: 2_048,
 } as const;
-/** The limit on a server's Raft state. The labs' test tolerates eight times their nominal limit. */
+/**
+ * The maximum size of a server's Raft state. Like the labs' test, it allows eight times the nominal
+ * limit of 1,000 bytes.
+ */
 const raftStateBytesMax = 8_000;
 
 interface RoundOptions {
@@ -30,7 +34,9 @@ interface RoundOptions {
   /** Whether all servers are down for a second after each round. */
   readonly restarts?: boolean;
   readonly partitions?: boolean;
-  /** Whether the log size is limited. If not, no snapshot may be taken. */
+  /**
+   * Whether servers take snapshots to limit the log size. If not, taking a snapshot fails the test.
+   */
   readonly snapshots?: boolean;
   /** Whether clients use each other's keys. */
   readonly randomKeys?: boolean;
@@ -124,7 +130,7 @@ function* clientLoop(
   }
 }
 
-/** Creates a new random partition about once a second. */
+/** Partitions the network at random about once a second, until the round is over. */
 function* partitionLoop(lab: Lab, round: { readonly isOver: boolean }): Task {
   while (!round.isOver) {
     lab.partition(lab.numbers.filter(() => lab.draw(2) === 0));

@@ -1,4 +1,4 @@
-/** The Raft rows of the scenario table (R1 to R28). */
+/** The Raft tests of the MIT 6.824 labs: rows R1 to R28 of the scenario table. */
 import { type Lab, labElectionTimeoutMs } from './lab/lab.js';
 import { assertThat } from './lab/scenarioFailed.js';
 import type { Task } from './lab/task.js';
@@ -12,7 +12,10 @@ const raftStateBytesMax = 2_000;
 const snapshotSettings = { servers: 3, snapshotEvery, settings: { trailingEntriesMax: 0 } };
 const fiveUnreliable = { servers: 5, unreliable: true };
 
-/** A leader is elected and all servers keep its term. The labs only warn if the term changes. */
+/**
+ * A leader is elected, and the term then stays the same on all servers. (In the labs, a change of
+ * term is only a warning.)
+ */
 const initialElection = scenario('R1', 'InitialElection', { servers: 3 }, (lab) => {
   lab.checkOneLeader();
   lab.sleep(50);
@@ -66,7 +69,7 @@ const basicAgree = scenario('R4', 'BasicAgree', { servers: 3 }, (lab) => {
   }
 });
 
-/** A command crosses the network once for each follower. The bytes of responses count too. */
+/** Each command is sent to each follower only once. The measured bytes include the responses. */
 const rpcBytes = scenario('R5', 'RPCBytes', { servers: 3 }, (lab) => {
   agreeAt(lab, 1, 99);
   const before = lab.sent.bytes;
@@ -94,8 +97,9 @@ const concurrentStarts = scenario('R10', 'ConcurrentStarts', { servers: 3 }, (la
 
 /**
  * Elections, agreement and an idle cluster need few messages. As in the labs, a request and its
- * response count as one RPC, but as two in the agreement check. The labs expect ten heartbeats a
- * second to each follower; our default of twenty is still within their limit.
+ * response count as one RPC, except in the agreement check, where they count as two. The labs
+ * expect ten heartbeats a second to each follower; our default of twenty is still within their
+ * limit.
  */
 const rpcCount = scenario('R13', 'Count', { servers: 3 }, (lab) => {
   lab.checkOneLeader();
@@ -257,7 +261,10 @@ function submitUncommittable(lab: Lab, leader: number, count: number): void {
   for (let i = 0; i < count; i++) lab.mustStart(leader, lab.draw(2 ** 31));
 }
 
-/** Restarts all servers, then the leader, then a leader and a follower that each miss an entry. */
+/**
+ * Committed entries survive restarts. First all servers restart, then only the leader. Then a
+ * leader and a follower in turn stay down while an entry is committed.
+ */
 const persist1 = scenario('R14', 'Persist1', { servers: 3 }, (lab) => {
   lab.agreeOn(11, 3, true);
   lab.crash(...lab.numbers);
@@ -280,7 +287,10 @@ const persist1 = scenario('R14', 'Persist1', { servers: 3 }, (lab) => {
   lab.agreeOn(16, 3, true);
 });
 
-/** Successive majorities share only one server. The other servers are crashed. */
+/**
+ * Committed entries survive when two successive majorities have only one server in common. The
+ * servers outside each majority are down.
+ */
 const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
   let command = 10;
   for (let round = 0; round < 5; round++) {
@@ -353,14 +363,17 @@ function submitEverywhere(lab: Lab): number | undefined {
   return lab.numbers.filter((server) => lab.start(server, command) !== undefined).pop();
 }
 
-/** A random pause: usually a few ms, but one time in ten up to half the labs' election timeout. */
+/**
+ * Returns a random pause. It is usually a few ms, but one time in ten it is up to half the labs'
+ * election timeout.
+ */
 function pauseMs(lab: Lab): number {
   return lab.draw(1_000) < 100 ? lab.draw(500) : lab.draw(13);
 }
 
 /**
- * Rounds of five concurrent commands on an unreliable network. Once the network is reliable, all
- * servers agree on a final command.
+ * Submits rounds of five concurrent commands on an unreliable network. Once the network is reliable
+ * again, all servers must agree on a final command.
  */
 const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliable, (lab) => {
   const background = [];
@@ -477,8 +490,8 @@ function snapshotScenario(row: string, name: string, fault: VictimFault, unrelia
 }
 
 /**
- * Applies the fault to a follower, and submits commands to the leader. In every third iteration the
- * two swap roles.
+ * Runs one iteration of a snapshot test: applies `fault` to a follower, and submits commands to the
+ * leader. In every third iteration, the leader gets the fault and the follower gets the commands.
  */
 function runIteration(lab: Lab, leader: number, i: number, fault: VictimFault): void {
   const isLeaderVictim = i % 3 === 1;

@@ -3,5 +3,5 @@ import { kvScenarios } from './kvScenarios.js';
 import { raftScenarios } from './raftScenarios.js';
 import type { Scenario } from './scenario.js';
 
-/** In table order: R1 to R28, then K1 to K22. */
+/** All scenarios, in table order: R1 to R28, then K1 to K22. */
 export const scenarios: readonly Scenario[] = [...raftScenarios, ...kvScenarios];

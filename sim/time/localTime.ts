@@ -13,7 +13,7 @@ interface ClockFault {
 
 export class LocalTime {
   readonly #clock: VirtualClock;
-  /** Local ms per virtual ms. */
+  /** The speed of the local clock, in local ms per virtual ms. */
   #rate = 1;
   /** The virtual and the local time of the last rate change, in ms. */
   #rateChangeVirtualMs = 0;
@@ -51,7 +51,10 @@ export class LocalTime {
     return this.#addJump({ amount: () => (isAhead() ? ms : 0), mattered });
   }
 
-  /** Speeds the clock up by `percent`, or slows it down if negative. Returns the undo function. */
+  /**
+   * Speeds the clock up by `percent`, or slows it down if `percent` is negative. Returns a function
+   * that ends the drift.
+   */
   drift(percent: number, mattered: () => void): () => void {
     const drift = { amount: () => percent, mattered };
     this.#drifts.add(drift);
@@ -90,7 +93,10 @@ export interface ClockedProcess {
   readonly turnMs?: number | undefined;
 }
 
-/** Returns the `Clock` of one process: its host's local time, with timers that die with it. */
+/**
+ * Returns the `Clock` of one process. It reads the host's local time, and its timers stop firing
+ * when the process dies.
+ */
 export function processClock(
   clock: VirtualClock,
   time: LocalTime,

@@ -1,4 +1,7 @@
-/** Schedules a simulated process's work: at once, late while slowed, or after a pause ends. */
+/**
+ * Decides when the work of a simulated process runs. It normally runs at once, but is delayed while
+ * the process is slowed, and queued while the process is paused.
+ */
 
 import type { Heal } from '../faults/heal.js';
 import {
@@ -25,7 +28,7 @@ export class ProcessScheduler {
   readonly #pauses = new Set<OnFaultEffect>();
   readonly #slowdowns = new Set<{ readonly extraMs: number; readonly mattered: OnFaultEffect }>();
   #queues: Record<TaskKind, QueuedTask[]> = emptyQueues();
-  /** The time of the last delayed task. Later tasks must not overtake it. */
+  /** The time at which the most recently delayed task runs. Later tasks must not run before it. */
   #delayedUntilMs = 0;
   /** Numbers the host's processes, so that a new process does not run a dead one's tasks. */
   #incarnation = 0;

@@ -12,8 +12,8 @@ export interface ScheduledEvent {
 
 export class VirtualClock {
   /**
-   * The number of the trace event that is the cause of whatever happens now. A scheduled event
-   * saves this value, and restores it when it runs.
+   * The number of the trace event that caused the work that is running now. Scheduling an event
+   * saves this value, and running the event restores it.
    */
   origin = 0;
   #nowMs = 0;

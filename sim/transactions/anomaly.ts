@@ -1,4 +1,7 @@
-/** Anomalies, named after Adya. The first four concern single reads; the others are cycles. */
+/**
+ * The kinds of transaction anomalies, with the names from Adya's classification. The first four
+ * concern a single read. The others are cycles in the dependency graph.
+ */
 export type AnomalyName =
   /** A transaction contradicts itself. */
   | 'internal inconsistency'
@@ -22,9 +25,12 @@ export type AnomalyName =
   | 'long fork'
   /** Any other cycle with anti-dependencies (G2). */
   | 'anti-dependency cycle'
-  /** Serializable, but a transaction missed the write of one that had already completed. */
+  /**
+   * The history is serializable, but a transaction missed the write of one that had already
+   * completed.
+   */
   | 'stale read'
-  /** Serializable, but only in an order that contradicts real time. */
+  /** The history is serializable, but only in an order that contradicts real time. */
   | 'order against time';
 
 /** The kind of dependency by which one transaction precedes another. */

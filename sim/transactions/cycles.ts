@@ -6,10 +6,16 @@ export interface CycleStep {
   readonly edge: number;
 }
 
-/** The search budget, in edge visits. It is checked between rounds of iterative deepening. */
+/**
+ * The maximum number of edges that the search may visit. The limit is checked only between rounds
+ * of iterative deepening.
+ */
 const stepsMax = 20_000_000;
 
-/** Maps each node to its strongly connected component (iterative Tarjan); -1 if on no cycle. */
+/**
+ * Maps each node to its strongly connected component, or to -1 if the node is on no cycle. Uses an
+ * iterative version of Tarjan's algorithm.
+ */
 export function findComponents(graph: Graph, kinds: number): Int32Array {
   const component = new Int32Array(graph.nodes).fill(-1);
   const search = new TarjanSearch(graph, kinds);
@@ -24,7 +30,10 @@ export function findComponents(graph: Graph, kinds: number): Int32Array {
 class TarjanSearch {
   readonly #graph: Graph;
   readonly #kinds: number;
-  /** Each node's discovery index, from 1. `#low` is its lowlink. */
+  /**
+   * The order in which each node was discovered, from 1. `#low` holds each node's lowlink, as in
+   * Tarjan's algorithm.
+   */
   readonly #order: Int32Array;
   readonly #low: Int32Array;
   readonly #nextEdge: Int32Array;
@@ -65,7 +74,7 @@ class TarjanSearch {
     return node;
   }
 
-  /** Continues through a node's edges, and returns the next unvisited target. */
+  /** Resumes the scan of a node's edges, and returns the next target node that is unvisited. */
   #nextUnvisited(node: number): number | undefined {
     const { starts, targets } = this.#graph;
     while (this.#nextEdge[node]! < starts[node + 1]!) {
@@ -134,7 +143,10 @@ class PathSearch {
   readonly #graph: Graph;
   readonly #component: Int32Array;
   readonly #kinds: number;
-  /** For each node: the last search that reached it, and by which edge and predecessor. */
+  /**
+   * For each node, the number of the last search that reached it. `#edges` and `#predecessors`
+   * record how that search got there.
+   */
   readonly #reachedIn: Int32Array;
   readonly #edges: Int32Array;
   readonly #predecessors: Int32Array;

@@ -82,7 +82,7 @@ function addVersions(edges: Edges, versions: KeyVersions, keyIndex: number, end:
       edges.add(writer, reader, edgeKind.read, keyIndex);
   }
   const last = writers.at(-1);
-  // A reader that is also an unobserved writer must not precede itself.
+  // If a reader also made an append that nobody observed, it must not get a path back to itself.
   const isUnseen = new Set(unseen);
   if (unseen.length > 0 && last !== undefined) {
     edges.add(last, end, edgeKind['written over'], keyIndex);
@@ -164,7 +164,10 @@ export function versionsOf(
   history: readonly Transaction[],
 ): ReadonlyMap<string, KeyVersions> | BadRead {
   const keys = new Map<string, KeyAccesses>();
-  /** For each transaction and key with several appends, the last appended value. */
+  /**
+   * The last value that a transaction appended to a key, for each transaction that appended to that
+   * key more than once.
+   */
   const lastOfWriter = new Map<string, ListValue>();
   for (const [transaction, operation] of history.entries()) {
     const accesses = accessesOf(operation);

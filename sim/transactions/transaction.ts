@@ -1,4 +1,7 @@
-/** List-append transactions as clients saw them. A read reveals all earlier appends, in order. */
+/**
+ * Transactions that append to lists and read them, as their clients saw them. A read returns a
+ * whole list, so it reveals all earlier appends in order.
+ */
 import { isDone, type Operation } from '../linearizability/operation.js';
 
 export type ListStep =
@@ -20,7 +23,10 @@ export type Transaction = Operation<TransactionInput, TransactionOutput>;
 /** A transaction's externally visible accesses to one key. */
 export interface KeyAccess {
   readonly key: string;
-  /** The values it read that other transactions appended; undefined if it did not read the key. */
+  /**
+   * The values that the transaction read, without its own appends. Undefined if it did not read the
+   * key.
+   */
   readonly seen: readonly ListValue[] | undefined;
   readonly appended: readonly ListValue[];
 }

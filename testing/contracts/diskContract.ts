@@ -49,7 +49,7 @@ const wholeFileTests: ContractTests<DiskUnderTest> = {
   },
 };
 
-/** The lock that gives one owner write access to the folder. */
+/** Tests of the lock that gives one owner write access to the folder. */
 const folderLockTests: ContractTests<DiskUnderTest> = {
   async 'is held by one owner at a time'({ disk }) {
     const error = await errorOf<Release>((done) => disk.prepare(done));
@@ -163,7 +163,7 @@ const randomAccessTests: ContractTests<DiskUnderTest> = {
   },
 };
 
-/** Files that are appended to under a temporary name and then committed. */
+/** Tests of files that are appended to under a temporary name and then committed. */
 const growingFileTests: ContractTests<DiskUnderTest> = {
   async 'appear under their final name on commit'({ disk, reopen }) {
     const file = await growFile(disk, 'part', 'one ', '', 'two');

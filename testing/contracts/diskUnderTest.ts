@@ -1,4 +1,4 @@
-/** The subject of the disk contract, and helpers that read its files. */
+/** Defines the fixture that the disk contract tests run on, and helpers that read its files. */
 import type { Disk, Release } from '../../actors/store/disk.js';
 import { decodeUtf8, resultOf } from './contractHelpers.js';
 
@@ -6,7 +6,7 @@ import { decodeUtf8, resultOf } from './contractHelpers.js';
 export interface DiskUnderTest {
   /** The disk. {@link Disk.prepare} has completed, and the test has exclusive use of it. */
   readonly disk: Disk;
-  /** The result of `prepare`. */
+  /** The function that `prepare` returned, which releases the lock on the folder. */
   readonly release: Release;
   /**
    * Simulates a machine crash that loses all unsynced data, and returns a newly prepared disk on

@@ -184,7 +184,10 @@ const logAfterSnapshotTests: ContractTests<LogStoreUnderTest> = {
     testLogIsDiscarded(baseAt(4, 2), subject),
 };
 
-/** A log of six entries of term 1 is discarded for a snapshot that does not match it. */
+/**
+ * Tests that the store discards its log (six entries of term 1) when it commits a snapshot whose
+ * last entry, `base`, is not in that log.
+ */
 async function testLogIsDiscarded(base: LogBase, { store, reopen }: LogStoreUnderTest) {
   await openAndBootstrap(store);
   await appendDurably(store, entryWrites(1, 6));
@@ -269,7 +272,7 @@ const compactionTests: ContractTests<LogStoreUnderTest> = {
   },
 };
 
-/** The last entry that a snapshot covers. */
+/** Returns the position of the last entry that a snapshot covers. */
 function baseAt(index: number, term = 1): LogBase {
   return { index, term, stampMs: 0 };
 }
@@ -302,14 +305,20 @@ async function readSnapshot(store: LogStore, base: LogBase): Promise<string> {
   return text;
 }
 
-/** Returns one write for each entry from index `from` to `to`, numbered from `number`. */
+/**
+ * Returns one write for each entry from index `from` to `to`. The writes are numbered
+ * consecutively, starting at `number`.
+ */
 function entryWrites(from: number, to: number, { term = 1, number = from } = {}): Write[] {
   return Array.from({ length: to - from + 1 }, (_, i) =>
     entriesWrite(number + i, [textEntry(from + i, term, `${from + i}`.padStart(400, '.'))]),
   );
 }
 
-/** Checks for a snapshot at `covered` and a contiguous log up to `last`. Returns the log's base. */
+/**
+ * Checks that the recovered state has a snapshot up to index `covered`, and a contiguous log up to
+ * index `last`. Returns the log's base.
+ */
 function checkSnapshotAndLog(recovered: Recovered, covered: number, last: number): LogBase {
   const { base, entries: kept } = recovered;
   check(recovered.snapshot?.index === covered, `snapshot ${recovered.snapshot?.index}`);
@@ -509,7 +518,8 @@ const closingTests: ContractTests<LogStoreUnderTest> = {
       room: () => {},
     });
     for (let i = 1; i <= 20; i++) store.append(entriesWrite(i, [textEntry(i, 1, `${i}`)]));
-    // Read the last acknowledgement inside the `close` callback: any later one is too late.
+    // Read the last acknowledgement inside the `close` callback, because all writes must be
+    // acknowledged by then.
     const last = await new Promise((resolve) => store.close(() => resolve(acknowledged.at(-1))));
     check(failures.length === 0, `no write fails, but got ${String(failures)}`);
     check(last === 20, `all writes are acknowledged, but got ${String(acknowledged)}`);

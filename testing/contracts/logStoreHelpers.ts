@@ -18,7 +18,7 @@ const emptyState: Recovered = {
   knownStores: {},
 };
 
-/** An entry without a session. */
+/** Returns a log entry that contains `text` and belongs to no session. */
 export function textEntry(
   index: number,
   term: number,
@@ -76,7 +76,10 @@ export function closeStore(store: LogStore): Promise<void> {
   return new Promise((resolve) => store.close(resolve));
 }
 
-/** Checks a recovered state. Omitted fields must be as after a bootstrap without entries. */
+/**
+ * Checks a recovered state against `expected`. Fields that `expected` omits must match
+ * `emptyState`.
+ */
 export function checkRecovered(actual: Recovered, expected: Partial<Recovered> = {}): void {
   const actualText = comparableText(actual);
   const expectedText = comparableText({ ...emptyState, ...expected });

@@ -1,4 +1,4 @@
-/** The subject of the log store contract. */
+/** Defines the fixture that the log store contract tests run on. */
 import type { LogStore } from '../../actors/store/logStore.js';
 
 /** An unopened store on empty storage, and a way to reopen it after a crash. */
@@ -11,7 +11,10 @@ export interface LogStoreUnderTest {
    * times, also after `close`.
    */
   readonly reopen: () => Promise<LogStore>;
-  /** Returns a second store on the same storage while the first is open. Omit if impossible. */
+  /**
+   * Returns a second store on the same storage while the first is open. Omit this if the
+   * implementation cannot do that.
+   */
   readonly another?: () => LogStore;
   /** Cleans up after a test, whether it passed or failed. */
   readonly close?: () => Promise<void>;

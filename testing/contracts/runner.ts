@@ -8,17 +8,17 @@ export interface Runner {
   /** Declares a group. Must call `body` once, now or later, to register the group's tests. */
   describe(name: string, body: () => void): unknown;
   /**
-   * Registers a test, which fails if `body` rejects. `body` is called once and times out by itself
-   * within `timeoutMs` (155,000 ms); a runner with a shorter timeout only gives a less specific
-   * error. Tests may run concurrently.
+   * Registers a test, which fails if `body` rejects. The runner must call `body` once, and may run
+   * tests concurrently. `body` times out by itself within `timeoutMs` (155,000 ms). A shorter
+   * timeout in the runner also works, but gives a less specific error.
    */
   it(name: string, body: () => Promise<void>, timeoutMs: number): unknown;
 }
 
-/** Contract tests by title. Each gets a fresh subject. */
+/** Contract tests by title. Each test gets a fresh instance of the implementation under test. */
 export type ContractTests<Subject> = Readonly<Record<string, (subject: Subject) => Promise<void>>>;
 
-/** Creates the subject of each test, and disposes of it afterwards. */
+/** Creates the instance that each test runs on, and disposes of it afterwards. */
 interface SubjectFactory<Subject> {
   readonly make: () => Promise<Subject>;
   readonly end: (subject: Subject) => Promise<void>;
@@ -56,7 +56,10 @@ async function runTest<Subject>(
     if (result.status === 'rejected') throw result.reason;
 }
 
-/** Rejects after `ms`. Without a timeout, some runners would hang or exit silently. */
+/**
+ * Waits for `promise`, but rejects if it takes longer than `ms`. Without this timeout, some test
+ * runners would hang or exit silently.
+ */
 async function withTimeout(promise: Promise<void>, ms: number): Promise<void> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   const timeout = new Promise<never>((_, reject) => {

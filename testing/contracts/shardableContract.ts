@@ -74,7 +74,7 @@ export function shardableContract<C, Q>(runner: Runner, test: ShardableUnderTest
   registerTests(runner, subject, { 'a shardable state machine': tests });
 }
 
-/** The first two shards, and the last. */
+/** Returns the shards to test: the first two and the last. */
 function sampleShards({ shardCount }: Machine): readonly number[] {
   check(shardCount >= 3, 'there are at least three shards');
   return [0, 1, shardCount - 1];

@@ -27,7 +27,10 @@ import {
 const leaderTerm = 3;
 const hasArrived = (responses: readonly ForwardAnswer[]) => responses.length > 0;
 
-/** Each request gets exactly one response. It is `unknown` only if the request may have run. */
+/**
+ * Tests that each request gets exactly one response, and that the response is `unknown` only if the
+ * request may have run.
+ */
 const responseTests: ContractTests<TransportPair> = {
   async 'responds to every request exactly once, even if responses come out of order'(pair) {
     const { stream, arrived } = await openStream(pair);
@@ -96,7 +99,7 @@ const responseTests: ContractTests<TransportPair> = {
   },
 };
 
-/** The outcome of requests when a stream or a transport closes. */
+/** Tests the outcome of requests when a stream or a transport closes. */
 const streamClosingTests: ContractTests<TransportPair> = {
   async 'reports unknown for requests in flight when a stream closes, and notDone afterwards'(
     pair,
@@ -143,7 +146,10 @@ const streamClosingTests: ContractTests<TransportPair> = {
   },
 };
 
-/** The receiver's `whenGone` callback runs once for each request that has no response yet. */
+/**
+ * Tests that closing the stream or a transport calls the receiver's `whenGone` callback once for
+ * each request that has no response yet.
+ */
 async function testWhenGone(closedPart: 'stream' | 'a' | 'b', pair: TransportPair): Promise<void> {
   const { stream, arrived } = await openStream(pair);
   const notified: number[] = [];
@@ -164,7 +170,7 @@ async function testWhenGone(closedPart: 'stream' | 'a' | 'b', pair: TransportPai
   check(String(notified) === '0,2,9', 'whenGone is called once for each pending request');
 }
 
-/** The sender gets a response even if one side closes its transport. */
+/** Tests that the sender gets a response even if one side closes its transport. */
 async function testSideCloses(side: 'a' | 'b', pair: TransportPair): Promise<void> {
   const { stream, arrived } = await openStream(pair);
   const responses = sendRequest(stream, 'command', 1);
@@ -228,8 +234,8 @@ async function handshake(pair: TransportPair): Promise<Newcomer | Error> {
 
 /**
  * Tests of the optional methods that membership changes need: `reach` and `meet` (the handshake
- * with a joining server). A transport without them passes, but keeps the members that it was opened
- * with.
+ * with a joining server). A transport without these methods passes the tests, but its members can
+ * never change after it is opened.
  */
 const reachTests: ContractTests<TransportPair> = {
   async 'connects to a server as soon as the log lists it'(pair) {
@@ -500,7 +506,10 @@ const handshakeTests: ContractTests<TransportPair> = {
   },
 };
 
-/** Both sides keep sending. No message may arrive, and one side must report the reason. */
+/**
+ * Tests that the handshake fails when the pair is opened with `overrides`. Although both sides keep
+ * sending, no message may arrive, and one side must report the `expected` reason.
+ */
 async function testRejection(
   pair: TransportPair,
   overrides: Parameters<typeof openPair>[1],

@@ -1,4 +1,7 @@
-/** The subject of the transport contract, and helpers to open it, exchange messages and wait. */
+/**
+ * Defines the fixture that the transport contract tests run on: a pair of transports. Its helpers
+ * open the pair, exchange messages and wait for conditions.
+ */
 import type {
   ForwardRequest,
   Transport,

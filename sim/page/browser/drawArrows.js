@@ -4,7 +4,7 @@ import { firstAfter } from './runModel.js';
 /** @typedef {import('./drawRun.js').Drawing} Drawing */
 /** @typedef {import('../pageRun.js').Arrow} Arrow */
 
-/** The number of causes of the selected event that are highlighted. */
+/** The maximum number of events that are highlighted as causes of the selected event. */
 export const highlightedCausesMax = 40;
 /** If fewer messages than this are visible, all of them are drawn. */
 const drawAllArrowsBelow = 700;

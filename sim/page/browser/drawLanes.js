@@ -41,7 +41,10 @@ function drawSpans({ canvas, viewport, colour }, { spans }, y) {
   }
 }
 
-/** Labels each term at its start, or at the left edge. Labels have a halo and avoid messages. */
+/**
+ * Labels each term at its start, or at the left edge if the start is out of view. Labels are
+ * outlined for legibility, and moved clear of message arrows.
+ */
 /** @param {Drawing} drawing */
 export function drawTerms(drawing) {
   const { canvas, model, layout, viewport, colour } = drawing;
@@ -71,7 +74,7 @@ export function drawTerms(drawing) {
   }
 }
 
-/** The maximum shift of a term label, in px. */
+/** How far a term label may be moved to avoid message arrows, in px. */
 const labelShiftMaxPx = 90;
 
 /** Returns the first x at which no message crosses a label, or `preferredX` if that is too far. */

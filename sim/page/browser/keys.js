@@ -11,7 +11,7 @@ export function bindKeys(page) {
     if (ctrlKey || metaKey || altKey) return;
     const dialog = /** @type {HTMLDialogElement} */ (elementById('keys'));
     if (target instanceof HTMLInputElement || dialog.open) return;
-    // In the panel and the schedule, these keys scroll.
+    // Inside the side panel or the schedule, the browser needs these keys for scrolling.
     const isInScrollArea = target instanceof HTMLElement && target.closest('aside, pre') !== null;
     if (isInScrollArea && /^(?:Arrow|Home|End)/u.test(key)) return;
     const action = actions.get(shiftKey && key.startsWith('Arrow') ? `Shift ${key}` : key);

@@ -22,7 +22,7 @@ export class Layout {
     const [minHeight = 0, maxHeight = 0] = laneHeights;
     const fittingHeight = Math.floor((availablePx - this.lanesTop - barsHeight) / lanes);
     this.laneHeight = Math.min(Math.max(fittingHeight, minHeight), maxHeight);
-    /** The height of a log. */
+    /** The height of the log chart under each lane. */
     this.logHeight = Math.round(this.laneHeight / 5);
     this.height = this.lanesTop + lanes * this.laneHeight + barsHeight;
     this.barsTop = this.height - barsHeight + 10;

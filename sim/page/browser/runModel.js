@@ -1,4 +1,7 @@
-/** The embedded run, with indexes for navigation and drawing. */
+/**
+ * Wraps the run data that is embedded in the page, and adds lookup tables for navigation and
+ * drawing.
+ */
 
 /** @typedef {import('../pageRun.js').PageRun} PageRun */
 

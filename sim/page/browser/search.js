@@ -1,4 +1,7 @@
-/** The search field: finds the events that contain all words, and steps through them. */
+/**
+ * The search field. It finds the events that contain every word of the query, and steps through
+ * them.
+ */
 import { elementById } from './elements.js';
 
 /** @typedef {import('./runModel.js').RunModel} RunModel */

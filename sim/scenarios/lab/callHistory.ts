@@ -30,8 +30,8 @@ export class CallHistory {
   }
 
   /**
-   * Asserts that the history is linearizable; `undecided` fails too. Set `isContended` if clients
-   * share keys, since look-ahead pruning pays off only then.
+   * Asserts that the history is linearizable. An `undecided` verdict also fails. `isContended`
+   * turns on look-ahead pruning, which pays off only if clients share keys.
    */
   check(isContended = false): void {
     const model = isContended ? kv : { ...kv, mayAnswer: () => true };

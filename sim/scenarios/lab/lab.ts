@@ -1,4 +1,7 @@
-/** The MIT 6.824 labs' test harness, with its method names. Assertions throw `ScenarioFailed`. */
+/**
+ * The test harness of the MIT 6.824 labs, with the same method names as the original. Assertions
+ * throw `ScenarioFailed`.
+ */
 
 import { maxOf } from '../../../machines/arrays.js';
 import { LabCluster } from './labCluster.js';

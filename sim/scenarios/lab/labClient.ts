@@ -1,4 +1,7 @@
-/** A production session client of a lab's cluster, which reports its outcomes to the invariants. */
+/**
+ * Runs a production session client against a lab test's cluster, and reports the client's outcomes
+ * to the invariants.
+ */
 import { SessionClient } from '../../../actors/client/sessionClient.js';
 import type { CallOutcome } from '../../../machines/client/clientContext.js';
 import { ClientPort } from '../../clients/clientPort.js';
@@ -16,7 +19,10 @@ export class LabClient {
   readonly #lab: LabCluster;
   readonly #client: number;
   readonly #session: SessionClient;
-  /** The ids under which each pending command was sent, keyed by the identity of its bytes. */
+  /**
+   * The ids under which each pending command was sent. The key is the command's `Uint8Array`,
+   * compared by reference.
+   */
   readonly #commandIds = new Map<Uint8Array, CommandId[]>();
 
   /** `client` must be unique within the cluster. For `beside`, see {@link ClientPort}. */

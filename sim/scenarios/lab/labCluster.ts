@@ -37,12 +37,15 @@ export class AppliedCommands implements Watch {
     watch: () => this,
   };
   readonly sometimes = {};
-  /** Whether the state machine returns its command count, which is then checked. */
+  /**
+   * Whether the state machine returns the number of commands that it has applied. If so, that
+   * number is checked.
+   */
   readonly #isCounting: boolean;
   /** Called after a server has applied its `count`th command. */
   readonly #onCommand: (server: ServerId, count: number) => void;
   readonly #entries: Entry[] = [];
-  /** The number of commands up to each log index. */
+  /** For each log index, the number of commands in the log up to that index. */
   readonly #counts: number[] = [0];
   /** The applied commands in order. The first has lab index 1. */
   readonly #commands: Entry[] = [];
@@ -150,8 +153,8 @@ const requestDelayMaxMs = 26;
 const purposes = { loss: 101, lateness: 102, holding: 103, reordering: 104 } as const;
 
 /**
- * Delays each request by up to 26 ms, and drops one in ten requests and responses. Messages on
- * connections get the same delay, and a loss breaks the connection.
+ * Returns a fault that delays each request by up to 26 ms, and drops one in ten requests and
+ * responses. Messages on connections get the same delay, and a loss breaks the connection.
  */
 export function unreliableNetwork(seed: number): NetworkFault {
   return {
@@ -173,7 +176,10 @@ export function unreliableNetwork(seed: number): NetworkFault {
   };
 }
 
-/** Delays two in three responses by 200 ms plus up to two seconds, skewed towards short delays. */
+/**
+ * Returns a fault that delays two in three responses. Each delay is 200 ms plus a random time of up
+ * to two seconds; short times are more likely.
+ */
 export function reorderingNetwork(seed: number): NetworkFault {
   return {
     touches(message) {
@@ -285,7 +291,7 @@ export class LabCluster extends LabTime {
     }
   }
 
-  /** Cuts the power of these servers, which may lose unsynced writes. */
+  /** Simulates a power failure of these servers. They may lose writes that were not fsynced. */
   crash(...servers: readonly number[]): void {
     for (const server of servers)
       this.#crashes[server] ??= this.simulation.begin({ kind: 'crash', server });

@@ -56,7 +56,10 @@ export abstract class LabTime {
     }
   }
 
-  /** Runs a task inline. It may only sleep, not wait for callbacks. */
+  /**
+   * Runs a task to completion as part of the scenario, not concurrently. The task may sleep, but
+   * must not wait for callbacks.
+   */
   perform<T>(task: Task<T>): T {
     for (let next = task.next(); ; next = task.next()) {
       if (next.done === true) return next.value;

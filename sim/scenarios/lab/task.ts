@@ -1,4 +1,7 @@
-/** Coroutines that run alongside a scenario in virtual time. Each yields what it waits for. */
+/**
+ * Tasks are generator coroutines that run alongside a scenario in virtual time. A task yields a
+ * value that says what it waits for.
+ */
 import type { VirtualClock } from '../../time/virtualClock.js';
 
 /** What a task waits for: a time in virtual ms, or a function that calls `resume` when done. */

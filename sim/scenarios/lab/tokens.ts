@@ -4,7 +4,7 @@ import type { Clerk } from '../clerks.js';
 import { assertThat } from './scenarioFailed.js';
 import type { Task } from './task.js';
 
-/** Returns the token of a client with this sequence number, starting at 0. */
+/** Returns the token that a client uses for its append number `sequence`, counted from 0. */
 export function token(client: number, sequence: number): string {
   return `x ${client} ${sequence} y`;
 }
