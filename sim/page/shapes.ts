@@ -201,9 +201,7 @@ export interface MessageShapes {
   readonly lines: readonly LineSegment[];
   /** The kinds of messages drawn, for the legend. */
   readonly kinds: ReadonlySet<string>;
-  /**
-   * The number of messages that changed a server's state but are not drawn, because of `arrowsMax`.
-   */
+  /** The number of messages that were left out only to stay within `arrowsMax`. */
   readonly leftOut: number;
 }
 
