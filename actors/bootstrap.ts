@@ -25,7 +25,7 @@ export interface JoinOptions {
   readonly random?: Random;
 }
 
-/** Bootstrap options, for {@link bootstrapServer}. */
+/** Options for {@link bootstrapServer}. */
 export interface FoundOptions extends JoinOptions {
   /** The addresses of all initial members by id, including this server. */
   readonly servers: Readonly<Record<ServerId, string>>;
@@ -68,7 +68,10 @@ export function joinServer(options: JoinOptions): Promise<void> {
 }
 
 interface StoreInitializer {
-  /** Whether a store that this server already owns was initialized with the same settings. */
+  /**
+   * Whether a store that already belongs to this server was initialized in the way that is now
+   * requested.
+   */
   readonly matchesExisting: (recovered: Recovered) => boolean;
   readonly write: (done: (error: Error | undefined) => void) => void;
 }

@@ -76,7 +76,10 @@ export async function createCluster<C, R, Q = never, A = never>(
   return cluster;
 }
 
-/** Creates a server: an initial member if `initialMembers` is given, else a joining server. */
+/**
+ * Creates a server. It is bootstrapped as an initial member if `initialMembers` is given; otherwise
+ * it is prepared to join an existing cluster.
+ */
 type ServerFactory<C, R, Q, A> = (
   id: ServerId,
   initialMembers?: readonly ServerId[],
@@ -137,7 +140,10 @@ class MemoryCluster<C, R, Q, A> implements Cluster<C, R, Q, A> {
   readonly #port: RequestPort = {
     request: (request, done) => internalsOf(this.#pickServer()).port.request(request, done),
   };
-  /** The cluster's own client, so that a request can be retried through another server. */
+  /**
+   * A client that is not tied to one server, so that a request can be retried through another
+   * server.
+   */
   readonly #client: AsyncClient<C, R, Q, A>;
 
   constructor(make: ServerFactory<C, R, Q, A>, clock: Clock, codec: Codec) {

@@ -4,13 +4,16 @@
 export interface FailedInstance {
   readonly machine: string;
   readonly key: string;
-  /** The message of the error that its machine threw, or that an activity failed with. */
+  /**
+   * The message of the error that the instance's machine threw, or that one of its activities
+   * failed with.
+   */
   readonly error: string;
 }
 
-/** The failed instances that have not been dealt with yet. */
+/** The failed instances that still need an operator's attention. */
 export interface Failures {
   readonly count: number;
-  /** Up to 100 of the instances, oldest failure first. */
+  /** Up to 100 of the failed instances, oldest failure first. */
   readonly first: readonly FailedInstance[];
 }

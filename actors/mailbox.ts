@@ -58,12 +58,18 @@ export class Mailbox {
     this.drain();
   }
 
-  /** Queues a proposal, and returns the log index that it will get at the next flush. */
+  /**
+   * Queues a proposal, and returns the log index that it will get when the queued proposals are
+   * appended.
+   */
   propose(proposal: ProposedEntry): number {
     return this.#stepper!.snapshot.context.log.lastIndex + this.#pendingProposals.push(proposal);
   }
 
-  /** Schedules a flush of proposals and reads at the end of this event-loop tick. */
+  /**
+   * Schedules the queued proposals and reads to be passed to the statechart at the end of this
+   * event-loop tick.
+   */
   flushSoon(): void {
     if (this.#isFlushDeferred) return;
     this.#isFlushDeferred = true;

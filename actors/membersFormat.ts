@@ -5,7 +5,10 @@
 import type { ServerId } from '../machines/entry.js';
 import type { MemberStatus } from './observing/status.js';
 
-/** A membership change, relative to the current members. Its parts are applied as one change. */
+/**
+ * A membership change, relative to the current members. Its additions, removals and address changes
+ * are applied together.
+ */
 export interface MembersChange {
   /** Servers to add, with the addresses that their peers connect to. */
   readonly add?: Readonly<Record<ServerId, string>> | undefined;
@@ -59,7 +62,10 @@ export function encodeChange(change: MembersChange): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(change));
 }
 
-/** Decodes and validates an untrusted change. Returns a one-line message if it is invalid. */
+/**
+ * Decodes and validates a membership change from an untrusted source. Returns a one-line error
+ * message if it is invalid.
+ */
 export function decodeChange(bytes: Uint8Array): MembersChange | string {
   const change = parseJson(bytes);
   if (change === undefined) return `a change of members is JSON, such as ${exampleChange}`;

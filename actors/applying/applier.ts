@@ -23,7 +23,7 @@ import { type SessionLimits, SessionTable } from './sessions.js';
 import { type AppliedEntry, CannotApply } from './stateMachine.js';
 
 /**
- * How long one slice may keep applying entries, in ms. The elapsed time is checked after every
+ * Time limit for one call of `apply`, in ms. The elapsed time is checked after every
  * `entriesPerClockCheck` entries.
  */
 const sliceMsMax = 4;
@@ -106,7 +106,10 @@ export class Applier {
     if (end !== undefined) this.#replay = { last, end };
   }
 
-  /** Applies one slice of the entries up to `commitIndex`. Returns whether more remain. */
+  /**
+   * Applies entries up to `commitIndex`, stopping early at a time or count limit. Returns whether
+   * committed entries remain to be applied.
+   */
   apply(log: Log, commitIndex: number): boolean {
     const first = this.#lastApplied.index + 1;
     const { entriesPerTurnMax = turnLimits.entriesPerTurnMax, monotonicMs } = this.#options;
@@ -151,7 +154,10 @@ export class Applier {
     this.#bytesSinceSnapshot = 0;
   }
 
-  /** Ends the replay if this entry is past the end of the recovered log or has a newer term. */
+  /**
+   * Ends the startup replay if this entry has a higher index or term than the last entry that was
+   * recovered from disk.
+   */
   #endReplayAt({ index, term }: Entry): void {
     const { last, end } = this.#replay!;
     if (index <= last.index && term <= last.term) return;

@@ -45,12 +45,18 @@ function concatChunks(chunks: Iterable<Uint8Array>): Uint8Array {
   return result;
 }
 
-/** Deeply copies plain objects, arrays, maps and sets. Functions and instances are shared. */
+/**
+ * Deeply copies plain objects, arrays, maps and sets. Functions and instances of other classes are
+ * not copied.
+ */
 export function deepCopy<T>(value: T): T {
   return copyValue(value, new Map()) as T;
 }
 
-/** `copies` maps each original to its copy, which preserves shared references and cycles. */
+/**
+ * Deeply copies a value. `copies` maps each object seen so far to its copy, which preserves shared
+ * references and cycles.
+ */
 function copyValue(value: unknown, copies: Map<object, object>): unknown {
   if (typeof value !== 'object' || value === null) return value;
   const existing = copies.get(value);
@@ -74,7 +80,7 @@ function copyValue(value: unknown, copies: Map<object, object>): unknown {
   const isArray = Array.isArray(value);
   if (!isArray && prototype !== Object.prototype && prototype !== null) return value;
   const copy = register(isArray ? [] : (Object.create(prototype as object | null) as object));
-  // Use defineProperty, because a key may be __proto__.
+  // Use defineProperty, because assigning to a key named __proto__ would change the prototype.
   for (const [key, item] of Object.entries(value)) {
     const property = { value: copyValue(item, copies), writable: true, enumerable: true };
     Object.defineProperty(copy, key, { ...property, configurable: true });

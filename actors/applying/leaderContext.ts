@@ -13,8 +13,8 @@ export interface Office<C> {
   level?(): number;
   /**
    * Appends a command to the log. `onSettled` is called once, asynchronously: with true when the
-   * command has been applied locally, or with false if it failed or its outcome is unknown. The
-   * call may happen while an entry is being applied.
+   * command has been applied locally, or with false if it failed or its outcome is unknown.
+   * `onSettled` may run while an entry is being applied.
    */
   propose(command: C, onSettled?: (isApplied: boolean) => void): void;
 }

@@ -70,7 +70,7 @@ export type DedupDecision =
   | { readonly type: 'answered'; readonly answer: CachedResult }
   /** The session does not exist, so it is unknown whether the command was applied earlier. */
   | { readonly type: 'expired' }
-  /** The client has already acknowledged this sequence number. */
+  /** The client has already acknowledged this command's result, so it is no longer cached. */
   | { readonly type: 'forgotten' }
   /** The sequence number is too far ahead (see `requestsInFlightMax`). The entry has no effect. */
   | { readonly type: 'tooFar' };
@@ -82,8 +82,9 @@ interface MutableSession extends Omit<SessionSnapshot, 'answers'> {
   /** Total size of the session's cached results, including overhead. */
   bytes: number;
   /**
-   * The table's generation when this session object was created. If the table's is newer now, a
-   * frozen view may share the object, so it must be copied before it is changed.
+   * The table's generation (its number of `freeze` calls) when this object was created. If the
+   * table has been frozen since, a snapshot may share the object, so it must be copied before it is
+   * changed.
    */
   readonly generation: number;
 }
@@ -171,7 +172,10 @@ export class SessionTable {
     while (this.#resultBytes > this.#limits.answerBytesMax) this.#evictOldest();
   }
 
-  /** Returns a point-in-time view of the sessions. Their result maps are shared, copy-on-write. */
+  /**
+   * Returns a point-in-time view of the sessions. The view shares each session's cached results
+   * with the table, which copies them before it changes them.
+   */
   freeze(): readonly SessionSnapshot[] {
     this.#generation++;
     const sessions = [...this.#sessions.all.values()];

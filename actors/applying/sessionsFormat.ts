@@ -24,12 +24,18 @@ import {
   sessionLimits,
 } from './sessions.js';
 
-/** Target size of an output slice. A larger result becomes a separate slice. */
+/**
+ * Target size of each chunk of encoded output. A larger cached result is emitted as a chunk of its
+ * own.
+ */
 const sliceBytes = 64 * 1024;
 const sessionHeaderBytes = 3 * 8 + 4;
 const resultHeaderBytes = 2 * 8 + 1 + 4;
 
-/** Lazily encodes a frozen table as slices. Callers must not modify the slices. */
+/**
+ * Lazily encodes a snapshot of the session table as chunks of bytes. Callers must not modify the
+ * chunks.
+ */
 export function encodeSessions(sessions: readonly SessionSnapshot[]): Iterable<Uint8Array> {
   return { [Symbol.iterator]: () => encodeSlices(sessions) };
 }

@@ -38,7 +38,10 @@ export interface StateMachine<C, R, Q = never, A = never> {
    * command is logged as a `newerCommand` entry, which releases at feature level 1 refuse to read.
    */
   isNewer?(command: C): boolean;
-  /** Advances log time to `at` (ms). Called for an entry, at `index`, that applies no command. */
+  /**
+   * Advances log time to `at` (ms). Called instead of `apply` for an entry that has no command to
+   * apply; `index` is that entry's index.
+   */
   tick?(at: number, index?: number): void;
   /** Returns the log time (ms) of the earliest pending timer, if any. */
   dueMs?(): number | undefined;
@@ -74,8 +77,9 @@ export interface StateMachine<C, R, Q = never, A = never> {
    */
   whenFailed?(listener: (failed: FailedInstance) => void): void;
   /**
-   * Called when this server is the leader and has applied all earlier committed entries. Returns a
-   * cleanup function, which is called once when the server loses leadership or stops.
+   * Called when this server is the leader and has applied all entries that were committed in
+   * earlier terms. Returns a cleanup function, which is called once when the server loses
+   * leadership or stops.
    */
   lead?(office: Office<C>): LeaveOffice;
 }

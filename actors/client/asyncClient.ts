@@ -8,8 +8,8 @@ import { WatchRequests } from './watchRequests.js';
 
 export interface CallOptions {
   /**
-   * Aborts the call. If the call definitely has no effect, it rejects with the signal's reason.
-   * Otherwise it rejects with outcome `unknown`, and the signal's reason as the cause.
+   * Aborts the call. If the call is known to have had no effect, it rejects with the signal's
+   * reason. Otherwise it rejects with outcome `unknown`, and the signal's reason as the cause.
    */
   readonly signal?: AbortSignal | undefined;
   /** Timeout for the call including retries, in ms (default 5,000). */

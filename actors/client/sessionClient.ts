@@ -67,12 +67,17 @@ export class SessionClient {
     return requestId;
   }
 
-  /** Cancels a request. Its outcome is `notDone` if it definitely has no effect, else `unknown`. */
+  /**
+   * Cancels a request. Its outcome is `notDone` if it can never take effect, otherwise `unknown`.
+   */
   abort(requestId: number): void {
     this.#dispatch({ type: 'abort', number: requestId, atMs: this.#nowMs() });
   }
 
-  /** Fails all requests and closes the session. Calls `done` within `patienceMs`. Idempotent. */
+  /**
+   * Fails all pending requests and closes the session. Calls `done` within the client's
+   * `patienceMs` setting. Idempotent.
+   */
   stop(done: () => void): void {
     if (this.#isStopped) return done();
     this.#stopCallbacks?.push(done);
@@ -125,7 +130,10 @@ export class SessionClient {
     }
   }
 
-  /** Schedules a wake-up no later than `atMs`. A single timer is set to the earliest such time. */
+  /**
+   * Makes sure that the statechart gets a `wake` event no later than `atMs`. The client's only
+   * timer is set to the earliest time requested.
+   */
   #wakeBy(atMs: number): void {
     if (atMs >= this.#wakeMs) return;
     this.#cancelWake?.();

@@ -22,20 +22,23 @@ export interface DiskMonitorOptions {
 const freeSpacePollMs = 1_000;
 /** A write counts as stalled once it takes this many times as long as recent writes. */
 const latencyFactor = 4;
-/** Caps the stall timeout that `latencyFactor` yields, as a multiple of `stallMs`. */
+/** Caps the stall timeout that is derived from recent write latency, as a multiple of `stallMs`. */
 const stallFactorMax = 5;
 /** Assumed worst-case disk throughput. It is used to extend the stall timeout of large writes. */
 const bytesPerMs = 10_000;
 
 export class DiskMonitor {
   readonly #options: DiskMonitorOptions;
-  /** Number of the latest write that is not yet durable; 0 if there is none. */
+  /** Sequence number of the latest write that is not yet durable; 0 if there is none. */
   #lastPendingWrite = 0;
   /** When the oldest pending write reached the head of the queue, in monotonic ms. */
   #headSinceMs = 0;
-  /** The largest pending write. */
+  /** The sequence number and size of the largest pending write. */
   #largestWrite = { number: 0, bytes: 0 };
-  /** The write that is being timed, and its start time. `number` is 0 if there is none. */
+  /**
+   * The sequence number and start time of the write whose latency is being measured. `number` is 0
+   * if there is none.
+   */
   #sampledWrite = { number: 0, atMs: 0 };
   #isStalled = false;
   #hasFreeSpace = true;
@@ -64,7 +67,7 @@ export class DiskMonitor {
     if (this.#cancelCheck === undefined) this.#scheduleCheck(this.#options.stallMs);
   }
 
-  /** Records that all writes up to `number` are durable. */
+  /** Records that all writes up to and including the given one are durable. */
   onPersisted(number: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     if (number >= this.#sampledWrite.number && this.#sampledWrite.number > 0) {

@@ -54,7 +54,7 @@ export class DiskWrites {
     return this.#monitor.condition;
   }
 
-  /** Number of the latest write that is known to be durable. */
+  /** Sequence number of the latest write that is known to be durable. */
   get durableWrite(): number {
     return this.#gate.durableWrite;
   }
@@ -63,7 +63,7 @@ export class DiskWrites {
     this.#recoveredCommitIndex = recoveredCommitIndex;
   }
 
-  /** Sends a message as soon as the write that it waits for is durable. */
+  /** Sends a message as soon as the disk write that it depends on is durable. */
   send(send: Send): void {
     this.#gate.send(send);
   }
@@ -76,7 +76,7 @@ export class DiskWrites {
     store.append(write);
   }
 
-  /** Handles the store's report that all writes up to `number` are durable. */
+  /** Handles the store's report that all writes up to and including the given one are durable. */
   onPersisted(number: number): void {
     const { time, post } = this.#options;
     const lastIndex = this.#gate.onPersisted(number);

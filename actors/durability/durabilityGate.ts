@@ -14,7 +14,7 @@ export class DurabilityGate {
     this.#release = release;
   }
 
-  /** Number of the latest write that is known to be durable. */
+  /** Sequence number of the latest write that is known to be durable. */
   get durableWrite(): number {
     return this.#durableWrite;
   }
@@ -25,14 +25,18 @@ export class DurabilityGate {
   }
 
   /**
-   * Sends a message now, or holds it until its write is durable. Held messages keep their order.
+   * Sends a message now, or holds it until the disk write that it depends on is durable. Held
+   * messages keep their order.
    */
   send(send: Send): void {
     if (send.awaits <= this.#durableWrite) this.#release(send);
     else this.#held.push(send);
   }
 
-  /** Marks all writes up to `number` durable. Returns the last log index as of that write. */
+  /**
+   * Marks all writes up to and including the given one as durable. Returns the last log index as of
+   * that write.
+   */
   onPersisted(number: number): number {
     this.#durableWrite = Math.max(this.#durableWrite, number);
     const firstPending = this.#pendingWrites.findIndex((write) => write.number > number);

@@ -14,7 +14,7 @@ import type { Cancel, Clock } from '../time/clock.js';
 import type { ForwardAnswer } from '../transport/transport.js';
 import { removedReason } from './members.js';
 
-/** The latest configuration in a log. */
+/** The members according to the latest configuration in a server's log. */
 type MembershipView = Pick<MembersReport, 'members' | 'index' | 'wanted' | 'isCommitted'>;
 
 /**
@@ -36,7 +36,9 @@ export interface PendingChangeOptions {
   readonly clock: Clock;
   /** How long to wait for the change to start, in ms. */
   readonly timeoutMs: number;
-  /** The id of the waiting server, if any. The wait ends when that server stops. */
+  /**
+   * The id of the server that waits for the change, if any. The wait ends when that server stops.
+   */
   readonly id?: string | undefined;
 }
 
@@ -45,7 +47,7 @@ export interface ChangeOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Called once, with the error, or without one if the change has completed. */
+/** Called once: without an argument if the change has completed, otherwise with the error. */
 type ChangeCallback = (error?: Error) => void;
 
 /** Interval for polling the log and for retrying the request, in ms. */
@@ -79,11 +81,11 @@ class PendingChange {
   readonly #subscription: { unsubscribe(): void };
   readonly #deadlineMs: number;
   #cancelPoll: Cancel = () => {};
-  /** The highest known term when the latest response arrived. */
+  /** The highest known term at the time when the leader's latest response arrived. */
   #term = 0;
   /** Index of the change's first configuration entry, once known. */
   #index: number | undefined;
-  /** Why the request's outcome is unknown, if it is. */
+  /** The reason why the request's outcome is unknown; undefined unless it is unknown. */
   #unknownReason: string | undefined;
   #isFinished = false;
 

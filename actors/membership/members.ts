@@ -78,7 +78,10 @@ export interface MembershipManagerOptions {
   /** Returns the statechart's context; undefined before the server has started. */
   readonly context: () => ServerContext | undefined;
   readonly post: (event: EventOf<'ChangeMembers'>) => void;
-  /** Called when a changed configuration is found to be committed, including at startup. */
+  /**
+   * Called when the configuration of a membership change is found to be committed, including at
+   * startup.
+   */
   readonly onMembersChanged: () => void;
   /** Called once for each newly committed configuration, in order. */
   readonly onCommitted: (configuration: Configuration) => void;
@@ -94,7 +97,10 @@ export class MembershipManager {
   #leaderId: ServerId | undefined;
   /** The addresses of the transport's current peers, by server id. */
   #peerAddresses: Readonly<Record<ServerId, string>>;
-  /** Log index of the last configuration passed to `onCommitted`. At startup, the commit index. */
+  /**
+   * Log index of the last configuration passed to `onCommitted`. It is initialized to the commit
+   * index at startup.
+   */
   #reportedIndex = 0;
 
   constructor(options: MembershipManagerOptions) {
@@ -107,9 +113,9 @@ export class MembershipManager {
   }
 
   /**
-   * Returns the peers with which to open the transport. They have the startup addresses, and any
-   * missing address comes from the log. If the membership has ever changed, `onStep` supplies the
-   * log's addresses instead, and the startup addresses serve as fallbacks.
+   * Returns the peers with which to open the transport. Their addresses are those given at startup,
+   * and any missing address comes from the log. If the membership has ever changed, `onStep`
+   * supplies the log's addresses instead, and the startup addresses serve as fallbacks.
    */
   initialPeers(config: Configuration): Pick<TransportOptions, 'servers' | 'isNewcomer'> {
     const { id, servers, transport } = this.#options;
@@ -140,14 +146,14 @@ export class MembershipManager {
   }
 
   /**
-   * Calls `done` once the log has a configuration after `index`, or with an error if the server
-   * stops. Returns a cancel function.
+   * Calls `done` once the log has a configuration entry with an index above `index`, or with an
+   * error if the server stops. Returns a cancel function.
    */
   whenConfigurationAfter(index: number, done: ReadCallback): Cancel {
     return this.#waits.add(index + 1, done);
   }
 
-  /** Fails all pending waits. */
+  /** Fails all pending `whenConfigurationAfter` calls with `reason`. */
   stop(reason: string): void {
     this.#waits.rejectAll(reason);
   }
@@ -285,7 +291,10 @@ export class MembershipManager {
     };
   }
 
-  /** Returns the bootstrap fingerprint. A server that joined later has it only in `config`. */
+  /**
+   * Returns the bootstrap fingerprint. A server that joined after bootstrap knows it only from
+   * `config`.
+   */
   #fingerprintOf(config: Configuration): string {
     return config.founding || this.#options.fingerprint();
   }

@@ -10,7 +10,7 @@ import { proposal } from '../../machines/entry.js';
 import type { LogStore } from '../store/logStore.js';
 import type { FolderSurvey } from './survey.js';
 
-/** Returns why this folder's server cannot be recovered, or undefined if it can. */
+/** Returns why the cluster cannot be recovered from this data folder, or undefined if it can. */
 export function validateRecovery({ identity, configuration }: FolderSurvey): string | undefined {
   const { serverId, clusterId } = identity;
   const members = serversOf(configuration);
@@ -26,8 +26,8 @@ export function isSoleMember({ identity, configuration }: FolderSurvey): boolean
 }
 
 /**
- * Makes a store's server the only member of its cluster, and calls `done` once that is durable.
- * Writes nothing if the store has changed since `survey` was taken.
+ * Makes the server that owns `store` the only member of its cluster, and calls `done` once that is
+ * durable. Writes nothing if the store has changed since the inspection that produced `survey`.
  */
 export function recoverAsSoleMember(
   store: LogStore,

@@ -10,19 +10,22 @@ import { hasRecentContact } from '../../machines/rules/membership.js';
 import { handshakeTimeoutMs, type LearnerHandshakeOptions } from './learnerHandshake.js';
 
 export interface MoveResults {
-  /** The handshake error of each moved server; undefined if it answered at its new address. */
+  /**
+   * The handshake error of each server whose address changes; undefined if it answered at its new
+   * address.
+   */
   readonly errors: ReadonlyMap<ServerId, Error | undefined>;
   /**
-   * Servers that are not being moved count towards the quorum only if they have responded since
-   * this time, in ms.
+   * Servers that keep their address count towards the quorum only if they have responded since this
+   * time, in ms.
    */
   readonly sinceMs: number;
 }
 
 /**
- * Performs a handshake with each moved server at its new address, if the transport supports
- * handshakes, and calls `done` once. If a handshake fails, the quorum depends on the other servers.
- * `done` is then delayed by two heartbeats, so that they can show that they are still running.
+ * Performs a handshake with each server at its new address, if the transport supports handshakes,
+ * and calls `done` once. If a handshake fails, the quorum depends on the other servers. `done` is
+ * then delayed by two heartbeats, so that they can show that they are still running.
  */
 export function handshakeWithMoved(
   { transport, clock }: Omit<LearnerHandshakeOptions, 'servers'>,
@@ -72,7 +75,7 @@ export function validateResultingQuorum(
   });
   const invalid = failures.find(({ error }) => error instanceof RangeError);
   if (invalid !== undefined) return { reason: invalid.error.message, isRetryable: false };
-  // A sole voter needs no connections, so it may be moved before it listens at the new address.
+  // A sole voter needs no connections, so its address may be changed before it listens there.
   if (isSoleVoter) return undefined;
   const isConfirmed = (id: ServerId): boolean =>
     isReachable(id) && (moves.has(id) || isContactCurrent(context, id, sinceMs));

@@ -29,15 +29,18 @@ export interface FolderSurvey {
   readonly founding: string;
 }
 
-/** A state machine that discards a snapshot's state, to verify the file without loading it. */
+/**
+ * A state machine that discards what it restores, so that a snapshot file can be verified without
+ * keeping its state in memory.
+ */
 const discardingStateMachine: Pick<BytesStateMachine, 'beginRestore' | 'restore'> = {
   beginRestore: () => ({ push() {}, finish() {} }),
   restore() {},
 };
 
 /**
- * Inspects an existing data folder. Calls back with undefined if it was never initialized, and with
- * an error if it is damaged or in use.
+ * Inspects an existing data folder. Calls back with undefined if the folder was never initialized,
+ * and with an error if it is damaged or in use.
  */
 export function surveyFolder(disk: Disk, done: Done<FolderSurvey | undefined>): void {
   disk.prepare((lockError, release) => {
