@@ -5,11 +5,14 @@ import type { CachedResult } from './applying/sessions.js';
 export type EntryOutcome =
   /** The entry was applied at `index`. */
   | { readonly type: 'done'; readonly index: number; readonly value: unknown }
-  /** The entry was applied, and the state machine threw. It throws on every server alike. */
+  /** The entry was applied, and the state machine threw. Every server throws the same error. */
   | { readonly type: 'threw'; readonly index: number; readonly error: unknown }
   /** The encoded result of a session's command, whether just applied or cached. */
   | { readonly type: 'answered'; readonly answer: CachedResult }
-  /** Not applied, because the session expired. An earlier attempt may have been applied. */
+  /**
+   * The command was not applied, because its session expired. An earlier attempt may have been
+   * applied.
+   */
   | { readonly type: 'expired'; readonly reason: string }
   /** The entry will never take effect, so it is safe to retry on any server. */
   | { readonly type: 'notDone'; readonly reason: string }

@@ -1,6 +1,6 @@
 /**
- * The injectable source of randomness. Each call names its purpose, so that in the simulator the
- * number it gets does not depend on the order of unrelated calls.
+ * The injectable source of randomness. Each call names its purpose, so that in the simulator its
+ * result does not depend on the order of unrelated calls.
  */
 
 export interface Random {

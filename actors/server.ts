@@ -42,11 +42,12 @@ export type { ChangeOptions } from './membership/changeMembers.js';
 export type { RaftEvent } from './observing/raftEvents.js';
 
 /**
- * The outcome of `Server.propose`. A `notDone` command never takes effect; an `unknown` one may.
+ * The outcome of `Server.propose`. A `notDone` command never takes effect; an `unknown` one may or
+ * may not take effect.
  */
 export type Outcome<R> =
   | { readonly type: 'done'; readonly index: number; readonly value: R }
-  /** The command was applied, and the state machine threw. It throws on every server alike. */
+  /** The command was applied, and the state machine threw. Every server throws the same error. */
   | { readonly type: 'threw'; readonly index: number; readonly error: RaftError }
   | { readonly type: 'notDone' | 'unknown'; readonly error: RaftError };
 
@@ -94,7 +95,8 @@ export interface Server<C, R, Q = never, A = never> extends Connection<C, R, Q, 
   /** Recovers the store and starts listening. No file, socket or timer is opened before this. */
   start(): Promise<void>;
   /**
-   * Appends one entry if this server leads, without forwarding or retries (MIT 6.824's `Start`).
+   * Appends one entry if this server is the leader, without forwarding or retries. Corresponds to
+   * `Start` in the MIT 6.824 Raft lab.
    */
   propose(command: C): Proposal<R>;
   /**
@@ -153,7 +155,7 @@ export function createServer<C, R, Q = never, A = never>(
 /** A server's internals, for code that hosts several servers in one process. */
 export interface ServerInternals {
   readonly actor: ServerActor;
-  /** Accepts byte-level client requests. */
+  /** Accepts encoded client requests, and routes them to the leader. */
   readonly port: RequestPort;
 }
 
@@ -306,8 +308,8 @@ class AsyncServer<C, R, Q, A> implements Server<C, R, Q, A> {
   }
 
   /**
-   * Starts an operation, and waits for the event that ends it. If the operation fails with a
-   * reason, rejects with the error code `code`.
+   * Starts an operation, and waits for the event that ends it. If the operation's result is a
+   * string, rejects with a RaftError that has this message and `code`.
    */
   #awaitOperation(
     code: RaftErrorCode,

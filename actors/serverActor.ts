@@ -248,7 +248,7 @@ export class ServerActor {
     return this.#mailbox.snapshot;
   }
 
-  /** Number of the latest write that is known to be durable. */
+  /** Sequence number of the latest write that is known to be durable. */
   get durableWrite(): number {
     return this.#disk.durableWrite;
   }
@@ -276,9 +276,9 @@ export class ServerActor {
   }
 
   /**
-   * Accepts a proposal if this server leads and admission control allows it, and returns its log
-   * position. The proposals of one event-loop tick share one write and one message. They are
-   * appended before the server handles any other event.
+   * Accepts a proposal if this server is the leader and is neither overloaded nor transferring
+   * leadership, and returns its log position. The proposals of one event-loop tick share one write
+   * and one message. They are appended before the server handles any other event.
    */
   propose(proposal: ProposedEntry, settle: SettleCallback): ProposeResult {
     const rejection = this.#checkAdmission();
@@ -315,7 +315,10 @@ export class ServerActor {
     return () => {};
   }
 
-  /** Starts a leadership transfer, reported on `events$`. Returns a reason if it cannot start. */
+  /**
+   * Starts a leadership transfer, whose outcome is reported on `events$`. Returns a reason if it
+   * cannot start.
+   */
   transferLeadership(to: ServerId | undefined): string | undefined {
     if (!this.isLeader) return `server ${this.id} does not lead`;
     const { transfer } = this.#context!.leadership!;
@@ -332,7 +335,8 @@ export class ServerActor {
    * report its progress.
    */
   changeMembers(change: MembersChange, done: ChangeStartCallback): void {
-    // Deferred, because an event posted during a step would not be processed synchronously.
+    // Defer the change: during a step of the statechart its event would only be queued, but
+    // `startChange` needs it to be processed at once.
     this.#time.clock.defer(() => {
       const rejection = this.#checkAdmission();
       if (rejection === undefined) this.#members.startChange(change, done);
@@ -352,7 +356,10 @@ export class ServerActor {
     return () => {};
   }
 
-  /** Starts a snapshot, reported on `events$`. Returns a reason if it cannot start. */
+  /**
+   * Starts taking a snapshot, whose outcome is reported on `events$`. Returns a reason if it cannot
+   * start.
+   */
   takeSnapshot(): string | undefined {
     if (this.snapshot === undefined || this.#isStopped) return `server ${this.id} does not run`;
     if (this.#snapshots.isBusy) return `server ${this.id} is already busy with a snapshot`;
@@ -484,7 +491,7 @@ export class ServerActor {
     if (this.#members.isRemoved(after.context)) this.#leaveCluster();
   };
 
-  /** Returns why a proposal must be rejected now, if it must. */
+  /** Returns why a proposal must be rejected now, or undefined if it can be accepted. */
   #checkAdmission(): ProposalRejection | undefined {
     const leadership = this.#isStopped ? undefined : this.#context?.leadership;
     return this.#admission.check(leadership, this.#disk.condition);
@@ -554,8 +561,8 @@ export class ServerActor {
   }
 
   /**
-   * Applies committed entries, one slice per event-loop tick. Does nothing while a slice is
-   * scheduled or a snapshot is being restored.
+   * Applies committed entries, a limited batch per event-loop tick. Does nothing while the next
+   * batch is already scheduled or a snapshot is being restored.
    */
   #apply(): void {
     if (this.#isApplyDeferred || this.#snapshots.isRestoring) return;
@@ -642,7 +649,7 @@ export class ServerActor {
     this.#emitStatus();
   }
 
-  /** Completes all streams. */
+  /** Completes `steps$`, `applied$` and `events$`. */
   #completeStreams(): void {
     this.#steps.complete();
     this.#applied.complete();
@@ -676,7 +683,10 @@ class AdmissionControl {
     this.#uncommittedBytesMax = uncommittedBytesMax;
   }
 
-  /** Returns why a proposal must be rejected, if it must. A follower has no `leadership`. */
+  /**
+   * Returns why a proposal must be rejected, or undefined if it can be accepted. `leadership` is
+   * undefined unless this server is the leader.
+   */
   check(leadership: Leadership | undefined, disk: DiskCondition): ProposalRejection | undefined {
     if (leadership === undefined) {
       return { refusal: 'RAFT_NOT_LEADER', reason: `server ${this.#id} does not lead` };

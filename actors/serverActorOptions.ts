@@ -1,4 +1,4 @@
-/** The options of a server actor: its ports, state machine and limits. */
+/** The options of a server actor: its injected dependencies, state machine and limits. */
 import type { ServerId } from '../machines/entry.js';
 import type { server } from '../machines/server.js';
 import type { Settings } from '../machines/settings.js';

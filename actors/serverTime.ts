@@ -16,7 +16,7 @@ export interface ServerTimeOptions {
   readonly random: Random;
   /** Wall-clock jumps larger than this are ignored, in ms. */
   readonly jumpMaxMs: number;
-  /** Returns the log time of the last entry. */
+  /** Returns the timestamp of the last log entry, in ms. */
   readonly lastStampMs: () => number;
   readonly post: (event: ServerEvent) => void;
   readonly emit: (event: RaftEvent) => void;

@@ -39,7 +39,10 @@ export class Startup {
     this.#options = options;
   }
 
-  /** The bootstrap fingerprint that the server sends in handshakes. */
+  /**
+   * The bootstrap fingerprint, which identifies the cluster's initial members. The server sends it
+   * in handshakes.
+   */
   get fingerprint(): string {
     return this.#fingerprint;
   }

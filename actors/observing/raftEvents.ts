@@ -20,7 +20,7 @@ export type RaftEvent =
   /** The target of a leadership transfer did not take over within an election timeout. */
   | { readonly type: 'transferAborted'; readonly to: ServerId }
   /**
-   * A new configuration, shown in `status`, was committed: a membership change advanced or ended.
+   * A membership change advanced or ended: a new configuration was committed, which `status` shows.
    */
   | { readonly type: 'membersChanged'; readonly status: Status }
   /** The server was removed from its cluster, and has stopped permanently. */
@@ -54,7 +54,10 @@ export type RaftEvent =
   | { readonly type: 'stalled'; readonly ms: number }
   /** The wall clock jumped by `ms` milliseconds. Log time does not jump, and adjusts slowly. */
   | { readonly type: 'clockJumped'; readonly ms: number }
-  /** The host's clock is `ms` milliseconds ahead of cluster time. The server uses cluster time. */
+  /**
+   * The host's clock is `ms` milliseconds ahead of the time that the cluster uses. The server
+   * follows the cluster's time instead of the host's.
+   */
   | { readonly type: 'clockApart'; readonly ms: number }
   /**
    * An instance of a replicated machine failed, and is frozen until an operator or the application
@@ -65,7 +68,9 @@ export type RaftEvent =
   | { readonly type: 'failed'; readonly error: Error };
 
 export type ElectionReason =
-  /** No leader message arrived for an election timeout, and the server won a pre-vote. */
+  /**
+   * No message arrived from a leader for an election timeout, and the server then won a pre-vote.
+   */
   | 'leaderSilent'
   /** The leader requested a leadership transfer. */
   | 'transfer';

@@ -15,7 +15,7 @@ export interface Status {
   readonly commitIndex: number;
   readonly lastApplied: number;
   readonly lastIndex: number;
-  /** The log starts after this index. */
+  /** Index of the last entry that compaction has discarded. The log starts after it. */
   readonly baseIndex: number;
   /** Last index that the newest snapshot covers; 0 if there is no snapshot. */
   readonly snapshotIndex: number;
@@ -61,9 +61,12 @@ export interface FollowerStatus {
   readonly matchIndex: number;
   /** Number of the leader's entries that the follower lacks. */
   readonly lagEntries: number;
-  /** Approximate size of the missing entries, extrapolated from the first 4,096. */
+  /**
+   * Approximate size of the entries that the follower lacks, in bytes, extrapolated from the first
+   * 4,096 of them.
+   */
   readonly lagBytes: number;
-  /** Age of the oldest missing entry, in ms. */
+  /** Age of the oldest entry that the follower lacks, in ms. */
   readonly lagMs: number;
   /** Time since the follower's last response, in ms. */
   readonly silentMs: number;

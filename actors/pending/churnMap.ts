@@ -1,6 +1,7 @@
 /**
- * A Map for short-lived entries. It periodically replaces its storage with a copy, to avoid the
- * garbage collection cost that `sequenceMap.ts` describes.
+ * A Map for short-lived entries. It periodically replaces its storage with a copy, because V8's
+ * garbage collector is slow on a long-lived Map with many insertions and deletions (see
+ * `sequenceMap.ts`).
  */
 
 const insertsPerCopyMin = 1_024;

@@ -49,7 +49,8 @@ export class LeaderReads {
     if (dueMs === undefined) return this.#cancelTick();
     const waitMs = Math.min(Math.max(dueMs - clock.wallMs(), 1), tickWaitMaxMs);
     const atMs = clock.monotonicMs() + waitMs;
-    // Keep a timer that is due sooner. Otherwise steady traffic would postpone the tick forever.
+    // Keep the scheduled tick if it is due sooner. Otherwise steady traffic would postpone the tick
+    // forever.
     if (this.#tick !== undefined && this.#tick.atMs <= atMs) return;
     this.#cancelTick();
     const cancel = clock.schedule(waitMs, () => {

@@ -59,7 +59,9 @@ export class PendingProposals {
     }
   }
 
-  /** Settles the proposals up to `index` as `unknown`: a snapshot replaced their entries. */
+  /**
+   * Settles the proposals up to `index` as `unknown`, because a snapshot replaced their entries.
+   */
   onSnapshotInstalled(index: number): void {
     const covered = this.#removeWhere((pending) => pending.index <= index);
     for (const { settle } of covered) settle(unknown('a snapshot took its place in the log'));

@@ -1,6 +1,7 @@
 /**
- * Batches linearizable reads at the leader. Reads that arrive during a confirmation round share the
- * next round. A confirmed read then waits until its read index is applied (§8, thesis §6.4).
+ * Batches linearizable reads at the leader. Reads that arrive during one round of confirming
+ * leadership share the next round. A confirmed read then waits until its read index is applied (§8,
+ * thesis §6.4).
  */
 
 /** Called with undefined when the local state may be read, or with the reason for a rejection. */

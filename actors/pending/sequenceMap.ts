@@ -14,9 +14,9 @@ const slotsMin = 64;
 const slotsKeptMax = 4_096;
 
 export class SequenceMap<T extends object> {
-  /** The ring. Its length is a power of two, and a key's low bits select its slot. */
+  /** The ring buffer. Its length is a power of two, and a key's low bits select its slot. */
   #slots = emptySlots<T>(slotsMin);
-  /** The ring holds keys from `#first` up to, but excluding, `#end`. */
+  /** The ring buffer holds keys from `#first` up to, but excluding, `#end`. */
   #first = 0;
   #end = 0;
   #count = 0;
@@ -73,7 +73,10 @@ export class SequenceMap<T extends object> {
     return values;
   }
 
-  /** Extends the ring to a new highest key, by growing it or moving its oldest entries out. */
+  /**
+   * Makes room in the ring buffer for a new highest key, by growing the buffer or by moving its
+   * oldest entries to `#stragglers`.
+   */
   #extendTo(key: number): void {
     while (this.#count > 0 && key - this.#first >= this.#slots.length) {
       if (2 * this.#count >= this.#slots.length) this.#grow();

@@ -18,8 +18,8 @@ export interface QueryEvaluatorOptions {
 }
 
 /**
- * The leader does not send back a result larger than this. The server that forwarded the request
- * computes such a result from its own state.
+ * Maximum size of a result that the leader sends back for a forwarded request. The forwarding
+ * server computes a larger result from its own state.
  */
 export const forwardedResultBytesMax = 64 * 1024;
 
@@ -33,7 +33,7 @@ export interface ConfirmedQuery {
   readonly payload: { readonly bytes: Uint8Array };
   readonly done: Respond;
   readonly whenRoom: Backpressure;
-  /** Deadline for applying the read index locally, in monotonic ms. */
+  /** The time by which this server must have applied the query's read index, in monotonic ms. */
   readonly deadlineMs: number;
 }
 
@@ -74,8 +74,8 @@ export class QueryEvaluator {
   }
 
   /**
-   * Evaluates a query, usually at once. Waits if this tick's time budget is spent, or if the client
-   * cannot accept a response yet.
+   * Evaluates a query, usually at once. Waits if the time budget of this event-loop tick is spent,
+   * or if the client cannot accept a response yet.
    */
   #evaluate(query: Uint8Array, whenRoom: Backpressure, respond: Respond): void {
     this.#slices.run(() => {

@@ -36,11 +36,17 @@ import {
  * the leader's response decides which of the captured results is the right one.
  */
 export class ForwardedResults {
-  /** For each tag, the encoded results of the entries that carry it, by log index. */
+  /**
+   * For each tagged command, the encoded results of the applied entries that carry its tag, by log
+   * index.
+   */
   readonly #awaited = new SequenceMap<Map<number, Uint8Array>>();
   readonly #actor: ServerActor;
   readonly #encodeValue: (value: unknown) => Uint8Array;
-  /** The subscription to applied entries, held only while results are awaited. */
+  /**
+   * The subscription to applied entries. It exists only while a forwarded command is waiting for
+   * its result.
+   */
   #subscription: Subscription | undefined;
 
   constructor(actor: ServerActor, encodeValue: (value: unknown) => Uint8Array) {
@@ -91,7 +97,8 @@ export class ForwardedResults {
     try {
       results.set(index, this.#encodeValue(outcome.value));
     } catch {
-      // Ignore the error: the leader fails to encode the same result, and reports that.
+      // Ignore the error: the leader will also fail to encode this result, and will report the
+      // failure.
     }
   }
 }
@@ -160,8 +167,8 @@ export class RequestHandler {
         if (response.type === 'done' && response.isLeftOut)
           return queries.serveForwarded(forwarded);
         const trimmed = omitLargeResult(forwarded, response, forwardedResultBytesMax);
-        // The sender must apply the entry to get the result. Start an empty read, because its
-        // leadership confirmation tells the sender the new commit index at once.
+        // The sender must apply the entry to get the result. Start a dummy read, because the
+        // heartbeats that confirm leadership for it tell the sender the new commit index at once.
         if (trimmed !== response) actor.read(() => {});
         forwarded.answer(trimmed);
       });
@@ -254,7 +261,10 @@ export class RequestHandler {
     }
   }
 
-  /** Confirms leadership, and responds with the index from which the query may be served. */
+  /**
+   * Confirms leadership, and responds with the log index that must be applied before the query is
+   * evaluated.
+   */
   #confirmRead(respond: Respond): void {
     const { actor } = this.#options;
     actor.read((rejection) => {

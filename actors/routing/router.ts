@@ -50,7 +50,10 @@ interface Route {
   readonly term: number;
   readonly stream: ForwardStream | undefined;
   readonly inFlight: SequenceMap<RoutedRequest>;
-  /** Rejected requests. To preserve order, they are retried only once none are in flight. */
+  /**
+   * Requests that the leader rejected. To preserve their order, they are retried only once the
+   * route has no requests in flight.
+   */
   readonly rejected: RoutedRequest[];
   /** Whether the route is closing: it accepts no new requests, and waits for those in flight. */
   isDraining: boolean;
@@ -145,7 +148,7 @@ export class Router {
     this.#pump();
   }
 
-  /** Sends the queued requests. Requests made from a callback are queued behind them. */
+  /** Sends the queued requests. Requests that a callback makes meanwhile are queued behind them. */
   #pump(): void {
     if (this.#isPumping) return;
     this.#isPumping = true;
@@ -159,7 +162,7 @@ export class Router {
 
   /**
    * Sends the queued requests, provided that a leader is known and no earlier requests are still in
-   * flight on an old route. Returns true if it should be called again.
+   * flight on a route that is closing. Returns true if it should be called again.
    */
   #sendQueued(): boolean {
     if (this.#route?.isDraining && this.#route.inFlight.size === 0) this.#dropRoute(this.#route);
@@ -250,7 +253,8 @@ export class Router {
   }
 
   /**
-   * Handles a rejected request: closes its route, and schedules a retry ahead of later requests.
+   * Handles a rejected request: stops sending new requests on its route, and schedules a retry
+   * ahead of later requests.
    */
   #onRejected(route: Route, request: RoutedRequest, reason: string): void {
     request.lastRejection = reason;

@@ -11,7 +11,7 @@ const { bodyBytesMax, configurationBytesMax } = snapshotFormat;
 
 /** The decoder's callbacks, listed in call order. Errors that they throw propagate from `push`. */
 export interface SnapshotListener {
-  /** Called once, before the state. */
+  /** Receives the snapshot's metadata. Called once, before the first call of `state`. */
   head(head: SnapshotHead): void;
   /** Receives a chunk of the state, as a view that is valid only during the call. */
   state(chunk: Uint8Array): void;
@@ -54,7 +54,10 @@ export class SnapshotDecoder {
     this.#feed = new ByteFeed(this.#parse());
   }
 
-  /** Throws {@link SnapshotDamaged} or a listener's error. Later calls rethrow the same error. */
+  /**
+   * Decodes the next chunk. Throws {@link SnapshotDamaged} or a listener's error. Later calls
+   * rethrow the same error.
+   */
   push(bytes: Uint8Array): void {
     if (this.#failure !== undefined) throw this.#failure;
     try {
@@ -142,7 +145,7 @@ export class SnapshotDecoder {
   }
 
   #readHead(reader: ByteReader): void {
-    reader.u32(); // The reserved group field.
+    reader.u32(); // Skip the field that is reserved for a Raft group id.
     const base = { index: reader.u53(), term: reader.u53(), stampMs: reader.u53() };
     this.#head = { base };
     this.#configurationIndex = reader.u53();

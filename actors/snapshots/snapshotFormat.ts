@@ -35,7 +35,7 @@ import { crc32 } from '../wire/crc32.js';
 
 /** The metadata of a snapshot, which precedes the state. */
 export interface SnapshotHead {
-  /** The last included entry. */
+  /** The last log entry that the snapshot includes. */
   readonly base: LogBase;
   /** The latest configuration at or before `base`. */
   readonly configuration: Configuration;
@@ -79,7 +79,7 @@ export function* encodeSnapshot(content: SnapshotContent): Generator<Uint8Array>
 
 function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {
   const writer = new ByteWriter(64);
-  writer.u32(0); // The reserved group field.
+  writer.u32(0); // This field is reserved for a Raft group id.
   writer.u53(base.index);
   writer.u53(base.term);
   writer.u53(base.stampMs);
@@ -91,7 +91,7 @@ function encodeHead({ base, configuration }: SnapshotHead): Uint8Array {
 class FrameWriter {
   readonly #frame = new Uint8Array(frameHeaderBytes + bodyBytesMax);
   #crc = 0;
-  /** Total size of the output so far. */
+  /** Total size of the output so far, in bytes. */
   bytesWritten = 0;
 
   prologue(): Uint8Array {

@@ -30,7 +30,10 @@ export class SnapshotTaker {
     return this.#isInProgress;
   }
 
-  /** Starts writing the frozen `content`. Must not be called while `isInProgress`. */
+  /**
+   * Starts writing `content`, a point-in-time view of the state. Must not be called while
+   * `isInProgress`.
+   */
   take(content: SnapshotContent): void {
     this.#isInProgress = true;
     this.#options.store.createSnapshot(content.base, (error, writer) => {
@@ -55,7 +58,8 @@ export class SnapshotTaker {
   ): void {
     const { clock, taken } = this.#options;
     const fail = (error: Error) => {
-      // Close the iterator so that the state machine can release its frozen view.
+      // Close the iterator so that the state machine can release its point-in-time view of the
+      // state.
       frames.return?.();
       this.#end(() => this.#options.failed(error));
     };

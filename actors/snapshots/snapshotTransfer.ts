@@ -8,7 +8,10 @@ import type { LogStore, SnapshotReader, SnapshotWriter } from '../store/logStore
 import { turnLimits } from '../turnLimits.js';
 import { SnapshotDamaged, SnapshotDecoder } from './snapshotDecoder.js';
 
-/** Returns a decoder that verifies a snapshot, including that it ends at `expected`. */
+/**
+ * Returns a decoder that checks a snapshot's integrity, and that its last included entry is
+ * `expected`.
+ */
 function createVerifier(expected: LogBase, onHead?: (snapshot: Snapshot) => void): SnapshotDecoder {
   return new SnapshotDecoder({
     head: ({ base, configuration }) => {
@@ -23,12 +26,12 @@ function createVerifier(expected: LogBase, onHead?: (snapshot: Snapshot) => void
 
 export interface SnapshotSenderOptions {
   readonly store: LogStore;
-  /** Maximum size of a chunk. */
+  /** Maximum size of a chunk, in bytes. */
   readonly chunkBytesMax: number;
   readonly send: (to: ServerId, message: InstallSnapshotRequest) => void;
   /**
-   * The snapshot is missing, unreadable or damaged. Nothing is sent; the statechart requests the
-   * chunk again.
+   * Called if the snapshot is missing, unreadable or damaged. Nothing is sent, and the statechart
+   * requests the chunk again.
    */
   readonly failed: (error: Error, to: ServerId, base: LogBase) => void;
 }
@@ -36,7 +39,9 @@ export interface SnapshotSenderOptions {
 interface OutgoingTransfer {
   readonly base: LogBase;
   reader: SnapshotReader | undefined;
-  /** Has consumed the first `verifiedBytes` bytes of the snapshot. */
+  /**
+   * A decoder that verifies the snapshot. It has consumed the first `verifiedBytes` bytes so far.
+   */
   verifier: SnapshotDecoder;
   verifiedBytes: number;
   /** The next chunk request to serve. A newer request replaces it. */
@@ -67,7 +72,10 @@ export class SnapshotSender {
     this.#serveNextRequest(to, transfer);
   }
 
-  /** Makes the next request for this follower open the snapshot again, unless I/O is pending. */
+  /**
+   * Ends the transfer to this follower, so that the next chunk request opens the snapshot file
+   * again. Does nothing while I/O is pending.
+   */
   reopen(to: ServerId): void {
     if (this.#transfers.get(to)?.isBusy === false) this.end(to);
   }
@@ -147,7 +155,8 @@ export class SnapshotSender {
       const failure = error ?? verifyChunk(transfer, reader, offset, bytes);
       if (failure !== undefined) return this.#fail(to, transfer, failure);
       const isLast = offset + bytes.length >= reader.length;
-      // Send nothing if the read filled a gap, or if a newer request arrived meanwhile.
+      // Send nothing if these bytes were read only for verification, or if a newer request arrived
+      // meanwhile.
       if (transfer.message === undefined) this.#options.send(to, { ...message, bytes, isLast });
       this.#serveNextRequest(to, transfer);
     });
@@ -160,7 +169,10 @@ export class SnapshotSender {
   }
 }
 
-/** Verifies the bytes read at `offset`, unless they are a resend. Returns the damage, if any. */
+/**
+ * Verifies the bytes read at `offset`, unless they were verified before. Returns an error if they
+ * are damaged.
+ */
 function verifyChunk(
   transfer: OutgoingTransfer,
   { length }: SnapshotReader,
@@ -187,11 +199,14 @@ function verifyChunk(
 
 export interface SnapshotReceiverOptions {
   readonly store: LogStore;
-  /** All bytes before `offset` have been written. */
+  /** Called when all bytes of the snapshot before `offset` have been written. */
   readonly chunkStored: (base: LogBase, offset: number) => void;
-  /** The whole snapshot is durable. */
+  /** Called when the whole snapshot is durable. */
   readonly snapshotStored: (snapshot: Snapshot) => void;
-  /** The partial snapshot was discarded. `SnapshotDamaged` blames the sender; others, the disk. */
+  /**
+   * Called when the partial snapshot has been discarded. A `SnapshotDamaged` error means that the
+   * sender sent bad data; any other error comes from the local disk.
+   */
   readonly failed: (base: LogBase, error: Error) => void;
 }
 

@@ -68,7 +68,10 @@ export interface SnapshotsOptions {
   readonly covered: (index: number) => void;
   /** Called when a restore has finished, so that entries can be applied again. */
   readonly restored: () => void;
-  /** Called when the state cannot be restored or frozen. The server must stop. */
+  /**
+   * Called when restoring the state or taking a point-in-time view of it fails. The server must
+   * stop.
+   */
   readonly failed: (error: Error) => void;
 }
 
@@ -80,19 +83,28 @@ export class Snapshots {
   readonly #taker: SnapshotTaker;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
-  /** Size of the newest snapshot. */
+  /** Size of the newest snapshot, in bytes. */
   #snapshotBytes = 0;
-  /** Base index of the newest snapshot. */
+  /** Index of the last entry that the newest snapshot includes. */
   #snapshotIndex = 0;
   /** Whether the newest snapshot could not be read, and must be replaced. */
   #isDamaged = false;
-  /** Cancels the timer for the next attempt to replace it; undefined if none is set. */
+  /**
+   * Cancels the timer for the next attempt to replace a damaged snapshot; undefined if no timer is
+   * set.
+   */
   #cancelReplacement: (() => void) | undefined;
-  /** The applier's counters at the start of the snapshot in progress. */
+  /**
+   * How much log had been applied since the previous snapshot when the snapshot in progress was
+   * started.
+   */
   #appliedAtStart: AppliedSize = { entries: 0, bytes: 0 };
   /** Earliest monotonic time for a retry after a failure, in ms. */
   #retryAtMs = Number.NEGATIVE_INFINITY;
-  /** Base of the newest snapshot to restore. No entries are applied while this is set. */
+  /**
+   * The last included entry of the newest snapshot that is to be restored. No entries are applied
+   * while this is set.
+   */
   #restoreTarget: LogBase | undefined;
   #isStopped = false;
 
@@ -129,7 +141,7 @@ export class Snapshots {
 
   // ---- taking
 
-  /** Freezes the state and starts writing it. Must not be called while `isBusy`. */
+  /** Starts writing a snapshot of the current state. Must not be called while `isBusy`. */
   take(): void {
     const { applier } = this.#options;
     this.#appliedAtStart = applier.appliedSinceSnapshot;
@@ -157,7 +169,7 @@ export class Snapshots {
 
   #onNewSnapshot({ index }: LogBase): void {
     this.#snapshotIndex = Math.max(this.#snapshotIndex, index);
-    // Other transfers may still have the damaged file open.
+    // End all outgoing transfers, because they may still have the damaged file open.
     if (this.#isDamaged) this.#sender.stop();
     this.#isDamaged = false;
   }
@@ -179,8 +191,9 @@ export class Snapshots {
   }
 
   /**
-   * Takes snapshots, at most one every `retryMs`, until one is stored. Needs a timer, because the
-   * cluster may be unable to commit anything until the follower has the snapshot.
+   * Tries to replace the damaged snapshot after `delayMs`, and then every `retryMs` until a new one
+   * is stored. This needs a timer, because the cluster may be unable to commit anything until the
+   * follower has the snapshot.
    */
   #replaceAfter(delayMs: number): void {
     this.#cancelReplacement = this.#options.clock.schedule(delayMs, () => {
@@ -200,12 +213,15 @@ export class Snapshots {
   /** Sends a snapshot chunk to a follower. */
   send(effect: SendChunk): void {
     const { base, offset } = effect.message;
-    // A transfer can wait long for a follower that is down, and an open file hides its deletion.
+    // Reopen the file at the start of a transfer. It may have been deleted while the follower was
+    // down, which an open handle would not reveal.
     if (offset === 0 && base.index === this.#snapshotIndex) this.#sender.reopen(effect.to);
     this.#sender.send(effect);
   }
 
-  /** Ends the transfer to a follower if its response has moved it past that snapshot. */
+  /**
+   * Ends the transfer to a follower if its response shows that it no longer needs that snapshot.
+   */
   checkTransferDone(from: ServerId, before: ServerSnapshot, after: ServerSnapshot): void {
     const installing = before.context.leadership?.progress[from]?.installing;
     const { leadership } = after.context;

@@ -41,7 +41,10 @@ export interface GrowingFile {
    * on failure, the file is closed and its temporary name is removed.
    */
   commit(name: string, done: Done): void;
-  /** Closes and removes the file, best effort. A leftover is removed when a store next opens. */
+  /**
+   * Closes and removes the file, ignoring errors. If the file is left behind, it is removed when a
+   * store next opens the folder.
+   */
   abandon(done: () => void): void;
 }
 
@@ -58,8 +61,8 @@ export interface ReadableFile {
 }
 
 /**
- * Returns whether a file's preallocation may be throttled, because enough of the file
- * (`allocatedBytes`) is ready well before it is needed.
+ * Given the number of bytes of a file that are preallocated so far, returns whether preallocation
+ * is far enough ahead of need that it may slow down.
  */
 export type HasTime = (allocatedBytes: number) => boolean;
 
@@ -110,7 +113,7 @@ export interface Disk {
   isThreadPoolBusy?(): boolean;
 }
 
-/** The error of `Disk.prepare` when another store holds the folder lock. */
+/** The error with which `Disk.prepare` fails when another store holds the folder lock. */
 export class StoreLocked extends Error {
   readonly code = 'RAFT_STORE_LOCKED';
   /** `place` is the location of the folder, as in {@link Disk.place}. */

@@ -47,7 +47,8 @@ export interface Identity {
   readonly storeId: string;
   /**
    * Bootstrap fingerprint: the initial members, as one string. Servers with different values belong
-   * to different clusters, even if the cluster ids match. Absent if the bootstrap gave none.
+   * to different clusters, even if the cluster ids match. Absent if none was given when the store
+   * was initialized.
    */
   readonly founding?: string | undefined;
   /** Whether the cluster's membership has ever changed; see {@link LogStore.membersChanged}. */
@@ -76,12 +77,16 @@ export interface Recovered {
 
 /** One write to the store. `entries` overwrite the log from the index of the first entry on. */
 export interface Write {
-  /** Writes are numbered consecutively from 1, and become durable in that order. */
+  /**
+   * The write's sequence number. Writes are numbered consecutively from 1, and become durable in
+   * that order.
+   */
   readonly number: number;
   /** The current term. It is persisted only if `isVote` is true. */
   readonly currentTerm: number;
   /**
-   * The vote in that term, persisted only if `isVote` is true. Undefined clears the stored vote.
+   * The candidate voted for in `currentTerm`, persisted only if `isVote` is true. Undefined clears
+   * the stored vote.
    */
   readonly votedFor: ServerId | undefined;
   /** Whether the term or the vote changed. If false, the stored term and vote are kept. */
@@ -120,9 +125,15 @@ export interface SnapshotReader {
 
 /** Notifications from a store to its server. */
 export interface StoreListener {
-  /** All writes up to `number` are durable. The numbers increase, and may skip values. */
+  /**
+   * Reports that all writes up to the given sequence number are durable. The reported numbers
+   * increase, and may skip values.
+   */
   persisted(number: number): void;
-  /** The store has failed permanently, and the server must stop. A failed sync is not retried. */
+  /**
+   * Reports that the store has failed permanently, so the server must stop. A failed sync is not
+   * retried.
+   */
   failed(error: Error): void;
   /**
    * Reports whether the disk has free space for another segment. If it has none, the store still
@@ -210,7 +221,10 @@ export class StoreDamaged extends Error {
   readonly file: string;
   /** Byte offset at which the damage starts. */
   readonly offset: number;
-  /** `problem` describes the damage. `remedy` is a sentence without its full stop. */
+  /**
+   * `problem` describes the damage. `remedy` tells the operator what to do, as a sentence without a
+   * final period.
+   */
   constructor(file: string, offset: number, problem: string, remedy: string) {
     super(`${file}, byte ${offset}: ${problem}. ${remedy}`);
     this.name = 'StoreDamaged';

@@ -20,8 +20,8 @@ import type {
 /** Options of {@link memoryStore}. */
 export interface MemoryStoreOptions {
   /**
-   * Schedules `run` for after the current call has returned. Used for `persisted` notifications and
-   * for the callbacks of `close` and all snapshot operations.
+   * Schedules `run` to be called after the current call has returned. Used for `persisted`
+   * notifications and for the callbacks of `close` and all snapshot operations.
    */
   readonly defer: (run: () => void) => void;
 }
@@ -42,7 +42,7 @@ class MemoryStore implements LogStore {
   readonly #snapshots: MemoryStoreSnapshots;
   readonly #knownStores = new Map<ServerId, string>();
   #listener: StoreListener | undefined;
-  /** Numbers of the last write and of the last write reported to the listener. */
+  /** Sequence numbers of the last write and of the last write reported to the listener. */
   #lastWriteNumber = 0;
   #lastReportedNumber = 0;
   /** Whether a `persisted` notification is scheduled. Writes made in the meantime share it. */

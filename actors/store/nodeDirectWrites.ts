@@ -10,7 +10,10 @@ import * as fs from 'node:fs';
 const blockBytes = 4096;
 /** Maximum size of the cached part of the file (the window). Larger writes use buffered I/O. */
 const windowBytesMax = 1024 * 1024;
-/** Minimum number of bytes to read when the cached window moves to an unknown part of the file. */
+/**
+ * Minimum number of bytes to read when the cached window moves to a part of the file whose content
+ * has to be loaded from disk.
+ */
 const readAheadBytes = 256 * 1024;
 
 /**
@@ -19,7 +22,10 @@ const readAheadBytes = 256 * 1024;
  */
 const supportedFileSystems = new Set([0xef53, 0x58465342]);
 
-/** A resizable ArrayBuffer is page-aligned, and its pages are allocated on first use. */
+/**
+ * The constructor of a resizable ArrayBuffer. Such a buffer is page-aligned, and its pages are
+ * allocated on first use.
+ */
 const ResizableArrayBuffer = ArrayBuffer as unknown as new (
   length: number,
   options: { readonly maxByteLength: number },
@@ -62,7 +68,7 @@ export class DirectWrites {
   #windowEnd = 0;
   /** Offset from which the file is known to contain only zeros. */
   #blankFrom: number;
-  /** Set after a direct read or write has failed. All later writes use the fallback. */
+  /** Set after a direct read or write has failed. All later writes use buffered I/O. */
   #isDisabled = false;
 
   constructor(descriptor: number, size: number, isBlank: boolean) {
