@@ -7,7 +7,7 @@ import type { Clock } from './time/clock.js';
 
 /** Only responses of at least this many bytes count against the time budget. */
 const largeBytesMin = 64 * 1024;
-/** Time budget per tick, in ms. */
+/** Time budget for building responses in one event-loop tick, in ms. */
 const sliceMsMax = 5;
 
 export class TimeSlicer {
@@ -22,7 +22,10 @@ export class TimeSlicer {
     this.#clock = clock;
   }
 
-  /** Runs `task` now or in a later tick. The task returns the size of its response. */
+  /**
+   * Runs `task` now or in a later event-loop tick. The task returns the size of the response that
+   * it built, in bytes.
+   */
   run(task: () => number): void {
     if (this.#isBudgetSpent || this.#queueHead < this.#queue.length) this.#queue.push(task);
     else this.#chargeBudget(task());

@@ -56,7 +56,7 @@ class NodeDisk implements Disk {
   prepare(done: Done<Release>): void {
     makeFolder(resolve(this.place), (error, firstCreated) => {
       if (error) return done(nodeDiskError(error, 'make the folder', this.place), noRelease);
-      // Sync the parent of each new folder, so that the folder survives a power failure.
+      // Sync the parent of each new folder, so that the new folder survives a power failure.
       const parents = firstCreated === undefined ? [] : ancestorFolders(this.place, firstCreated);
       this.#syncFolders(parents, (syncError) => {
         if (syncError !== undefined) return done(syncError, noRelease);
@@ -243,7 +243,7 @@ export function makeFolder(
   });
 }
 
-/** Fails with `error` if the existing entry is not a folder. */
+/** Calls back with `error` if the path exists but is not a folder. */
 function assertFolder(
   folder: string,
   error: NodeJS.ErrnoException,

@@ -130,7 +130,8 @@ class NodeReadableFile implements ReadableFile {
   }
 
   /**
-   * Fills `bytes`, continuing after short reads. A read of 0 bytes means the file was truncated.
+   * Reads into `bytes` until it is full, continuing after short reads. Stops early if a read
+   * returns no data, which means that the file was truncated.
    */
   #fill(bytes: Uint8Array, filledBytes: number, offset: number, done: Done<Uint8Array>): void {
     const remainingBytes = bytes.length - filledBytes;

@@ -24,7 +24,10 @@ export const lockFileName = 'lock';
 /** Placeholder result, passed to a callback together with an error. */
 const noRelease: Release = (done) => done();
 
-/** `hasLockSocket` is false if processes in other containers cannot see the lock. */
+/**
+ * Receives the result of locking a folder. `hasLockSocket` is false if processes in other
+ * containers cannot see the lock.
+ */
 type LockCallback = (error: Error | undefined, release: Release, hasLockSocket: boolean) => void;
 
 /** Locks the existing folder at `path`. Fails with {@link StoreLocked} if it is already locked. */

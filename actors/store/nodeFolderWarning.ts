@@ -20,9 +20,9 @@ const sharedFileSystems: ReadonlyMap<number, string> = new Map([
 
 /** Facts about a folder, collected when it was locked. */
 export interface LockedFolder {
-  /** Path of the folder, for the message. */
+  /** Path of the folder, which is quoted in the warning. */
   readonly path: string;
-  /** The Linux `statfs` type; undefined on other platforms. */
+  /** The file system's type number, from `statfs` on Linux; undefined on other platforms. */
   readonly fileSystem: number | undefined;
   /** Whether the folder contains a lock socket, which other containers can see. */
   readonly hasLockSocket: boolean;
@@ -31,7 +31,7 @@ export interface LockedFolder {
 /** Returns a one-line warning with a remedy, or undefined if the folder is safe. */
 export function folderWarning(folder: LockedFolder): string | undefined {
   const { path, fileSystem, hasLockSocket } = folder;
-  // On 32-bit systems the type may be negative.
+  // On 32-bit systems the type number may be negative, so convert it to unsigned.
   const sharedName = fileSystem === undefined ? undefined : sharedFileSystems.get(fileSystem >>> 0);
   const remedy = 'make sure that none does, or choose a folder on a local disk with --data';
   if (sharedName !== undefined) {

@@ -70,7 +70,10 @@ function listen(server: Server, path: string): Promise<void> {
   });
 }
 
-/** Resolves to whether this contender wins the lock. The winner removes the stale sockets. */
+/**
+ * Resolves to whether this process wins the lock against the others that want it. The winner
+ * removes the stale sockets.
+ */
 async function contendForLock(
   path: string,
   ownName: string,
@@ -92,7 +95,10 @@ async function contendForLock(
   }
 }
 
-/** Probes another lock socket. An owner that accepts the connection counts as alive. */
+/**
+ * Connects to another lock socket to learn its state. If the connection is accepted, the socket's
+ * owner counts as alive.
+ */
 function probe(path: string): Promise<SocketState> {
   return new Promise((resolve) => {
     const socket = connect(path);

@@ -8,7 +8,10 @@
  */
 import { randomFill } from 'node:crypto';
 
-/** Interval between probes, in ms. A probe that takes this long is waiting for a thread. */
+/**
+ * Interval between probe jobs, in ms. A probe that has not finished after this time is assumed to
+ * be waiting for a thread.
+ */
 const probeIntervalMs = 40;
 const threadCount = Number(process.env['UV_THREADPOOL_SIZE']) || 4;
 const probeBytes = new Uint8Array(1);

@@ -1,6 +1,6 @@
 /** Remedies that error messages suggest when a server cannot use its data folder. */
 
-/** Remedy that works as long as the other servers form a majority. */
+/** Advice to replace the server, which works as long as the other servers form a majority. */
 export const replaceServerRemedy =
   'replace this server by a new one ("raftchart member replace", in programs changeMembers)';
 

@@ -9,7 +9,7 @@ export function sectorEnd(offset: number): number {
 }
 
 /**
- * Counts the sectors that `bytes[start..end)` overlaps and in which that range holds only zeros.
+ * Splits `bytes[start..end)` at sector boundaries, and counts the parts that hold only zeros.
  * `offset` is the file offset of `bytes[start]`.
  */
 export function countZeroSectors(

@@ -38,7 +38,10 @@ export class ClusterTime {
     this.#onSkew = onSkew;
   }
 
-  /** Adopts the timestamp of a freshly stamped entry from the leader. */
+  /**
+   * Corrects this server's clock if the message has a recently timestamped entry that shows the
+   * clock to be behind or far ahead.
+   */
   onAppendEntries(message: AppendEntriesRequest): void {
     const entry = message.entries.at(-1);
     if (entry === undefined || !isFreshlyStamped(entry, message)) return;
@@ -77,8 +80,9 @@ export class ClusterTime {
 }
 
 /**
- * Whether the entry's timestamp is recent: it is from the leader's term and still uncommitted.
- * No-op and configuration entries do not count, since they repeat the previous timestamp.
+ * Whether the entry's timestamp is recent, which holds if the entry is from the leader's term and
+ * still uncommitted. No-op and configuration entries do not count, since they repeat the previous
+ * timestamp.
  */
 function isFreshlyStamped(entry: Entry, { term, leaderCommit }: AppendEntriesRequest): boolean {
   if (entry.term !== term || entry.index <= leaderCommit) return false;

@@ -38,7 +38,8 @@ export function createCpuLoadSampler(nowMs: () => number, source = systemSource(
     sampledAtMs = nowMs();
     // In "9.20 7.62 6.80 12/319 18603", 12 of 319 tasks are runnable.
     const runnableTasks = Number(/ (\d+)\//u.exec(source.read('/proc/loadavg'))?.[1] ?? 0);
-    // The fields are the time on a processor, the time in a run queue, and the time slices.
+    // The file's fields are this thread's time on a processor, its time in a run queue, and its
+    // number of time slices.
     const [runNs = 0, waitNs = 0] = source
       .read('/proc/thread-self/schedstat')
       .split(' ')

@@ -26,7 +26,7 @@ const normalCpuLoad = 3;
 const delayPerTaskMs = 150;
 /** Number of consecutive samples that must show contention, to ignore brief spikes. */
 const loadSampleCount = 3;
-/** A value is reported again once it differs from the last report by this factor. */
+/** A delay is reported again once it differs from its last reported value by this factor. */
 const changeFactorMin = 1.25;
 
 export class DelayMeter {
@@ -43,7 +43,7 @@ export class DelayMeter {
     this.#sampleCpuLoad = sampleCpuLoad;
   }
 
-  /** Decaying maximum of recent write latencies, in ms. */
+  /** The maximum of recent write latencies, in ms. It decays with each faster write. */
   get syncMs(): number {
     return this.#syncMs;
   }

@@ -5,7 +5,10 @@
  */
 import type { Clock } from './clock.js';
 
-/** A difference from the wall clock of up to this many ms (as from NTP) is adopted at once. */
+/**
+ * If this clock differs from the wall clock by up to this many ms (as after an NTP adjustment), it
+ * is corrected at once.
+ */
 const stepMsMax = 20;
 /** A difference from the wall clock of more than this many ms is reported as a jump. */
 export const jumpMinMs = 1_000;
@@ -15,8 +18,8 @@ export const jumpMinMs = 1_000;
  */
 const slewRate = 0.05;
 /**
- * Each reading corrects the clock in proportion to the time since the previous reading. That time
- * is capped at this many ms.
+ * Each call of `wallMs` corrects the clock in proportion to the time since the previous call. That
+ * time is capped at this many ms.
  */
 const slewIntervalMsMax = 1_000;
 

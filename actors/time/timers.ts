@@ -16,14 +16,17 @@ import type { Cancel, Clock } from './clock.js';
 interface Timer {
   /** Monotonic time at which the timer fires, in ms; Infinity if it is not set. */
   deadlineMs: number;
-  /** The duration that the timer was last set to. */
+  /** The duration that the timer was last set to, in ms. */
   periodMs: number;
-  /** Time of the next scheduled wake-up; Infinity if there is none. */
+  /**
+   * When the underlying clock callback is next due, which may be before the deadline; Infinity if
+   * none is scheduled.
+   */
   wakeMs: number;
   cancel: Cancel;
 }
 
-/** Minimum lateness that is reported as a stall, in ms. */
+/** A timer must be at least this many ms late to be reported as a stall of the process. */
 const stallMsMin = 50;
 
 export interface TimersListener {

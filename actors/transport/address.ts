@@ -56,7 +56,7 @@ export function isSameAddress(a: string, b: string): boolean {
   return first.port === second.port && first.host.toLowerCase() === second.host.toLowerCase();
 }
 
-/** Whether the address is literally a loopback address. Does no DNS lookup. */
+/** Whether the host is `localhost` or a loopback IP address. Does no DNS lookup. */
 export function isLoopback({ host }: Address): boolean {
   return /^(?:localhost|::1|127(?:\.\d{1,3}){3})$/iu.test(host);
 }

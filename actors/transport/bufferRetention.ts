@@ -1,10 +1,10 @@
 /**
- * Limits the memory that retained frames keep alive. A view pins the whole chunk read from the
- * socket. That is fine for entries that fill the chunk, but one small entry would pin a large chunk
- * for as long as it stays in the log.
+ * Limits the memory that retained frames keep alive. A frame is a view of a chunk read from the
+ * socket, and keeps that whole chunk in memory. That is fine for entries that fill the chunk, but
+ * one small entry would keep a large chunk alive for as long as it stays in the log.
  *
- * Small frames are copied into shared slabs, which the log fills and releases in order. A buffer
- * per frame would cost more than decoding it (1.2 µs against 0.4 µs).
+ * Small frames are copied into shared buffers (slabs), which the log fills and releases in order.
+ * Allocating a buffer per frame would cost more than decoding the frame (1.2 µs against 0.4 µs).
  */
 
 /** A frame is copied if it would keep alive a buffer more than this many times its size. */

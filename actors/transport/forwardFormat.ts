@@ -10,7 +10,7 @@ import type { ForwardAnswer, ForwardRequest } from './transport.js';
 
 /** A decoded request. Its `bytes` are a view of the frame. */
 export interface ForwardedRequest extends ForwardRequest {
-  /** Unique per connection, and echoed in the response. */
+  /** The request's id, which is unique per connection and echoed in the response. */
   readonly id: number;
   /** The term of the leader that the request is addressed to; 0 for any leader. */
   readonly term: number;
@@ -18,7 +18,7 @@ export interface ForwardedRequest extends ForwardRequest {
 
 /**
  * Wire codes of the request kinds. Codes from 16 on do not overlap with Raft message types, so a
- * misdirected Raft message is never taken for one of those requests.
+ * misdirected Raft message is never taken for a request with such a code.
  */
 const requestCodes: Readonly<Record<ForwardRequest['kind'], number>> = {
   command: 1,
@@ -132,7 +132,8 @@ export function decodeForwardResponse(body: Uint8Array): { id: number; answer: F
 }
 
 /**
- * Returns a `done` response without a result. Any server that has applied `index` can compute it.
+ * Returns a `done` response that omits the result. Any server that has applied `index` can compute
+ * the result itself.
  */
 export function omittedResultAt(index: number): ForwardAnswer {
   return { type: 'done', index, bytes: noBytes, isLeftOut: true };

@@ -37,7 +37,10 @@ export const newerCommandLevel = 2;
  */
 export const creationTrackingLevel = 4;
 
-/** The recovery epoch and feature level that this release sends in every hello and reply. */
+/**
+ * The fields that this release sends in every handshake frame: its feature level, and the number of
+ * manual recoveries from a lost quorum (always 0).
+ */
 export const releaseFields = { recoveryEpoch: 0, featureLevel: creationTrackingLevel } as const;
 
 const addressRemedy = 'check the addresses of the servers';
@@ -79,7 +82,7 @@ export class Handshake {
     this.#isClientAllowed = isClientAllowed;
   }
 
-  /** Returns the hello that this server sends when it dials `receiverId`. */
+  /** Returns the first handshake frame that this server sends when it connects to `receiverId`. */
   hello(kind: ConnectionKind, receiverId: ServerId): Hello {
     const { clusterId, serverId, storeId } = this.#options;
     return {
@@ -122,7 +125,7 @@ export class Handshake {
     return { type: 'accepted', version, serverId, storeId, ...releaseFields };
   }
 
-  /** Returns the dialer's side of a handshake with `receiverId`. */
+  /** Returns the steps of a handshake on a connection that this server opens to `receiverId`. */
   dialerHandshake(kind: ConnectionKind, receiverId: ServerId): DialerHandshake {
     const { clusterId } = this.#options;
     return {
@@ -140,8 +143,8 @@ export class Handshake {
   joinHandshake(receiverId: ServerId, onReply: (joiningServer: Newcomer) => void): DialerHandshake {
     return {
       ...this.dialerHandshake('forward', receiverId),
-      // Omit this server's address. Otherwise the joining server would dial it before becoming a
-      // member.
+      // Omit this server's address. Otherwise the joining server would connect to it before
+      // becoming a member.
       hello: () => ({ ...this.hello('forward', receiverId), address: '' }),
       validateReply: (reply) => {
         const reason = validateResponder(reply, receiverId);
@@ -179,8 +182,9 @@ export class Handshake {
   }
 
   /**
-   * Authenticates a client. If that fails, the rejection reason reveals no names. Servers of this
-   * cluster are admitted as clients too, since they send requests to other groups.
+   * Authenticates a client. If that fails, the rejection reason reveals neither the server's nor
+   * the cluster's name. Servers of this cluster are admitted as clients too, since they send
+   * requests to other groups.
    */
   #validateClient(hello: Hello, peerIdentity: PeerIdentity): string | undefined {
     const isServer = isCertified(peerIdentity.names ?? new Set(), this.#options.clusterId, '');
@@ -211,7 +215,7 @@ export class Handshake {
     );
   }
 
-  /** Whether this server has dialed itself, as a leader does to check its own new address. */
+  /** Whether this server has connected to itself, as a leader does to check its own new address. */
   #isOwnProbe({ kind, serverId, receiverId, storeId }: Hello): boolean {
     const own = this.#options;
     const isOwnId = serverId === own.serverId && receiverId === own.serverId;

@@ -10,15 +10,15 @@ import { withWireErrors } from '../wire/wireError.js';
 
 /** The purposes of a connection. The wire code is the index in this list plus one. */
 export const connectionKinds = [
-  'raft', // Raft messages from the dialer
-  'forward', // requests that another server forwards to the leader, and their responses
-  'client', // requests of a native client, and their responses
+  'raft', // Carries Raft messages from the side that opened the connection.
+  'forward', // Carries requests that a server forwards to the leader, and their responses.
+  'client', // Carries the requests of a native client, and their responses.
 ] as const;
 
 /** One of {@link connectionKinds}. */
 export type ConnectionKind = (typeof connectionKinds)[number];
 
-/** The first frame of a connection, sent by the dialer. */
+/** The first frame of a connection, sent by the side that opened it (the dialer). */
 export interface Hello {
   readonly lowestVersion: number;
   readonly highestVersion: number;
@@ -27,11 +27,11 @@ export interface Hello {
   /** The dialer's server id. If the dialer is a client, this and `storeId` are empty. */
   readonly serverId: ServerId;
   readonly storeId: string;
-  /** The server that the dialer expects to reach. Empty for a client, which accepts any server. */
+  /** The server that the sender expects to reach. Empty for a client, which accepts any server. */
   readonly receiverId: ServerId;
   /** Number of times that the cluster was manually recovered from a lost quorum. */
   readonly recoveryEpoch: number;
-  /** The highest feature level that the dialer supports. */
+  /** The highest feature level that the sender supports. */
   readonly featureLevel: number;
   /** The client's secret; empty if there is none. */
   readonly token: string;
@@ -47,7 +47,7 @@ export interface Hello {
   readonly address: string;
   /** Index of the configuration entry that `address` comes from; 0 if there is none. */
   readonly configurationIndex: number;
-  /** The dialer's time in ms since 1970; 0 for a client and for older releases. */
+  /** The sender's time in ms since 1970; 0 for a client and for older releases. */
   readonly wallMs: number;
 }
 
@@ -68,7 +68,10 @@ export type HandshakeReply =
   | {
       readonly type: 'refused';
       readonly reason: string;
-      /** `removed`: the dialer was permanently removed from this cluster. */
+      /**
+       * Set to `removed` if the server that sent the hello was permanently removed from this
+       * cluster.
+       */
       readonly cause?: 'removed' | undefined;
     };
 
@@ -84,7 +87,10 @@ const magic = 0x54_46_41_52;
 const refusedCode = 0;
 const acceptedCode = 1;
 
-/** The code that follows a rejection's reason text if the dialer was removed and must stop. */
+/**
+ * The code that follows a rejection's reason text if the connecting server was removed and must
+ * stop.
+ */
 const removedCode = 1;
 
 /** Appends a hello as a frame body. */

@@ -20,12 +20,18 @@ import {
   writeVoteRecord,
 } from './walRecords.js';
 
-/** Records that share one write and one sync. The buffer starts with space for the header. */
+/**
+ * A group of records that share one write and one sync. Its buffer starts with space for the batch
+ * header.
+ */
 export interface Batch {
   readonly writer: ByteWriter;
   /** Number of records in the batch. */
   recordCount: number;
-  /** Number of the last write whose final record is in this batch; 0 if there is no such write. */
+  /**
+   * Sequence number of the last write whose final record is in this batch; 0 if there is no such
+   * write.
+   */
   lastWriteNumber: number;
   /** Highest index of an entry or a log reset in the batch; 0 if there is none. */
   indexMax: number;
@@ -59,11 +65,12 @@ function emptyBatch(): Batch {
 export class WalBatches {
   readonly #group: number;
   /**
-   * Maximum size of a batch, including its checkpoint. `#recordsMax` does not count that record.
+   * Maximum size of a batch in bytes, including its checkpoint record. In contrast, `#recordsMax`
+   * does not count the checkpoint.
    */
   readonly #bytesMax: number;
   readonly #recordsMax: number;
-  /** Log state after all records, including the queued ones. */
+  /** The state of the log once all records, including the queued ones, are written. */
   readonly state: Checkpoint = { ...emptyLogState };
   /** The commit index last reported by the server. */
   #commitIndex = 0;
@@ -150,12 +157,15 @@ export class WalBatches {
     if (Math.min(this.#commitIndex, lastIndex) > commitIndex) this.addVote(currentTerm, votedFor);
   }
 
-  /** Marks the most recently added record as the end of write `number`. */
+  /** Marks the most recently added record as the last record of the given write. */
   endWrite(number: number): void {
     this.#queue.at(-1)!.lastWriteNumber = number;
   }
 
-  /** The next batch to write, or undefined if it is empty. It may still receive records. */
+  /**
+   * The next batch to write, or undefined if nothing is queued. More records may still be added to
+   * it.
+   */
   get next(): Batch | undefined {
     const batch = this.#queue[0]!;
     return isEmpty(batch) ? undefined : batch;
@@ -208,7 +218,9 @@ export class WalBatches {
     return recordCount >= this.#recordsMax || writer.length + length > bytesMax;
   }
 
-  /** Records the new last index and term of the log. */
+  /**
+   * Stores the log's new last index and term, and raises the batch's highest index if necessary.
+   */
   #setLastEntry(batch: Batch, index: number, term: number): void {
     this.state.lastIndex = index;
     this.state.lastTerm = term;

@@ -29,7 +29,10 @@ import { createSegment, type Segment, writeDurably } from './walSegments.js';
 
 export interface WalBootstrapOptions {
   readonly disk: Disk;
-  /** The store's write queue. It is not changed: the first batch is encoded in an empty copy. */
+  /**
+   * The store's write queue. Bootstrap does not change it, but encodes the first batch in a new
+   * queue for the same log.
+   */
   readonly batches: WalBatches;
   readonly segmentBytes: number;
   readonly identity: Identity;

@@ -36,7 +36,7 @@ export class WalCompaction {
     this.removeNext();
   }
 
-  /** Starts the next deletion, unless one is in flight. */
+  /** Starts deleting the next obsolete segment or snapshot, unless a deletion is in flight. */
   removeNext(): void {
     if (this.#isRemoving || this.#isStopped || this.#compactIndex === 0) return;
     const coveredIndex = Math.min(this.#compactIndex, this.#snapshots.newest?.index ?? 0);

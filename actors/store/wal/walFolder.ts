@@ -21,7 +21,7 @@ export interface WalFolder {
   readonly identity: Identity;
   readonly log: RecoveredLog;
   readonly segments: readonly SegmentImage[];
-  /** The committed snapshots, and the newest one. */
+  /** The last included entry of each committed snapshot. */
   readonly snapshots: readonly LogBase[];
   readonly newestSnapshot: LogBase | undefined;
   /** Names of leftover temporary files of uncommitted snapshots. */
@@ -120,8 +120,8 @@ function parseFolder(
 export function recoveredFrom({ identity, log, newestSnapshot: newest }: WalFolder): Recovered {
   const { replay, reconciled } = log;
   const { base, entries } = reconciled;
-  // A snapshot can become durable before its term has been persisted. In that case, this server has
-  // sent no vote in that term.
+  // A snapshot can become durable before its term has been persisted. In that case, this server
+  // cannot have voted in that term.
   const isSnapshotTermNewer = newest !== undefined && newest.term > replay.currentTerm;
   return {
     identity,
@@ -180,8 +180,8 @@ function repairLog(disk: Disk, folder: WalFolder, done: RepairCallback): void {
 }
 
 /**
- * Opens the spare segment and zeroes any torn batch in it. Removes the segment instead if it has no
- * header.
+ * Opens the preallocated spare segment, and overwrites any partly written batch in it with zeros.
+ * Removes the segment instead if it has no header.
  */
 function repairSpare(disk: Disk, folder: WalFolder, done: Done<Segment | undefined>): void {
   const { spare, tornRange } = folder.log;

@@ -58,7 +58,7 @@ export interface BatchEnd {
   readonly crc: number;
 }
 
-/** The predecessor of the very first batch. */
+/** A placeholder that stands for the predecessor of the very first batch. */
 export const noBatch: BatchEnd = { number: 0, segment: 0, end: 0, crc: 0 };
 
 export interface BatchHeader {
@@ -173,8 +173,8 @@ export function readBatchHeader(
 }
 
 /**
- * Returns the offset of the first intact batch header at or after `startOffset` whose number is at
- * least `numberMin`.
+ * Returns the offset of the first intact batch header at or after `startOffset` whose batch number
+ * is at least `numberMin`, or undefined if there is none.
  */
 export function findBatch(
   bytes: Uint8Array,

@@ -52,7 +52,10 @@ export class WalLog {
   #lastBatch: BatchEnd;
   /** Whether the latest batch failed for lack of space and has not been rewritten yet. */
   #isStalled = false;
-  /** Retries the stalled batch. Undefined while a retry is in flight. */
+  /**
+   * Rewrites the batch that failed for lack of space. Undefined if there is no such batch, or while
+   * it is being rewritten.
+   */
   #retryWrite: (() => void) | undefined;
   #isClosed = false;
 
@@ -101,7 +104,10 @@ export class WalLog {
     return this.#retryWrite !== undefined;
   }
 
-  /** Retries the stalled batch or the creation of the spare segment, and notifies the listener. */
+  /**
+   * Retries whatever failed for lack of space (a batch write, or creating the spare segment), and
+   * reports the result to the listener.
+   */
   checkSpace(): void {
     const retryWrite = this.#retryWrite;
     this.#retryWrite = undefined;

@@ -34,7 +34,10 @@ const recordHeaderBytes = 5;
 export interface Checkpoint {
   currentTerm: number;
   votedFor: ServerId | undefined;
-  /** Index and term of the last entry, or of the base if the log is empty. */
+  /**
+   * Index of the last entry, or of the entry before the log if the log is empty. `lastTerm` is that
+   * entry's term.
+   */
   lastIndex: number;
   lastTerm: number;
   knownStores: ReadonlyMap<ServerId, string>;

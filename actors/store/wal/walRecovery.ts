@@ -41,7 +41,10 @@ export interface SegmentImage {
   readonly bytes: Uint8Array;
 }
 
-/** The byte range of a torn batch. It must be zeroed before the log is appended to. */
+/**
+ * The byte range of a torn batch, which a crash left partly written. It must be overwritten with
+ * zeros before the log is appended to.
+ */
 export interface TornRange {
   readonly segment: number;
   readonly from: number;
@@ -199,7 +202,10 @@ class Recovery {
       this.#usedSegments.push({ number: segment.number, ...this.#replay.takeSegmentStats() });
   }
 
-  /** Reads the batch at `offset`. Returns its end, or undefined if there is no complete batch. */
+  /**
+   * Reads the batch at `offset`. Returns its end offset, or undefined if there is no complete
+   * batch.
+   */
   #readBatch(segment: SegmentImage, offset: number): number | undefined {
     const { number, bytes } = segment;
     const header = readBatchHeader(bytes, offset, this.#checksumSeed);
@@ -262,7 +268,10 @@ class Recovery {
     this.#markTorn(segment, offset);
   }
 
-  /** Marks the bytes from `offset` on as torn. Throws if a later batch proves they were durable. */
+  /**
+   * Marks the bytes from `offset` on as a partly written batch. Throws if a later batch exists,
+   * since that proves that they were once written completely.
+   */
   #markTorn({ number, bytes }: SegmentImage, offset: number): undefined {
     if (this.#tornRange !== undefined) this.#throwNotTorn(number, offset);
     let to = bytes.length;
@@ -277,7 +286,9 @@ class Recovery {
     if (laterOffset !== undefined) this.#throwNotTorn(number, laterOffset);
   }
 
-  /** Reports corruption: the batch looks torn, but cannot be, because more data follows it. */
+  /**
+   * Throws for a batch that looks partly written but must be corrupt, because more data follows it.
+   */
   #throwNotTorn(segment: number, laterOffset: number): never {
     const { segment: tornSegment, from } = this.#tornRange!;
     this.#throwDamaged(

@@ -21,7 +21,7 @@ export class WalReplay {
   readonly knownStores = new Map<ServerId, string>();
   /** The highest persisted commit index; 0 if there is none. */
   commitIndex = 0;
-  /** Number of records since the last {@link takeSegmentStats}. */
+  /** Number of records replayed since the last call of {@link takeSegmentStats}. */
   #recordCount = 0;
   #indexMax = 0;
   /**
@@ -33,7 +33,10 @@ export class WalReplay {
   readonly group: number;
   #isInitialized = false;
 
-  /** `isComplete` states that no segment was deleted. If false, a checkpoint must be read first. */
+  /**
+   * `isComplete` states that no segment was deleted. If it is false, the first record must be a
+   * checkpoint.
+   */
   constructor(isComplete = true, group = 0) {
     this.group = group;
     if (isComplete) {
@@ -60,7 +63,10 @@ export class WalReplay {
     );
   }
 
-  /** Returns the term at `index`, which may be `baseIndex`, or undefined if it is unknown. */
+  /**
+   * Returns the term of the entry at `index`, or undefined if it is unknown. `index` may be as low
+   * as `baseIndex`.
+   */
   termAt(index: number): number | undefined {
     if (index === this.base?.index) return this.base.term;
     if (index === this.baseIndex && index === this.#checkpointEntry.index)
@@ -102,7 +108,10 @@ export class WalReplay {
     else throw new RangeError(`unknown record code ${kind}`);
   }
 
-  /** An entry overwrites the log from its index on (Figure 2, AppendEntries 3). */
+  /**
+   * Adds an entry to the log, first dropping any entries from its index on (Figure 2, AppendEntries
+   * 3).
+   */
   #applyEntry(entry: Entry): void {
     const { entries, lastIndex } = this;
     const { index } = entry;
@@ -160,7 +169,10 @@ function readVotedFor(reader: ByteReader): ServerId | undefined {
 }
 
 export interface ReconciledLog {
-  /** The entry just before `entries`. Its index is at most the snapshot's. */
+  /**
+   * The entry just before `entries`. Its index is at most the last index that the snapshot
+   * includes.
+   */
   readonly base: LogBase;
   readonly entries: readonly Entry[];
   /** Whether the log on disk does not reach or match the snapshot, and must be reset to `base`. */
@@ -188,8 +200,8 @@ export function reconcileWithSnapshot(
   const [first] = entries;
   if (first === undefined || first.index > snapshot.index)
     return { base: snapshot, entries, needsReset: false };
-  // The original base was compacted away, so the first entry becomes the base. This keeps the
-  // entries before the snapshot available for lagging followers.
+  // Compaction deleted the entry before the log, so the first entry takes its place as the base.
+  // This keeps the entries before the snapshot available for lagging followers.
   return { base: baseOf(first), entries: entries.slice(1), needsReset: false };
 }
 

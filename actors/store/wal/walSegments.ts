@@ -15,7 +15,7 @@ import type { UsedSegment } from './walRecovery.js';
 export interface Segment {
   readonly number: number;
   readonly file: DiskFile;
-  /** Offset of the next batch. */
+  /** File offset at which the next batch will be written. */
   offset: number;
   /** Preallocated size, in bytes. Only a batch larger than a whole segment writes past it. */
   readonly capacity: number;
@@ -32,7 +32,7 @@ export interface SegmentListener {
    * call to `checkSpace`.
    */
   spaceChecked(hasSpace: boolean, wasRequested: boolean): void;
-  /** Creating the spare failed for a reason other than lack of space. */
+  /** Called if creating the spare segment failed for a reason other than lack of space. */
   failed(error: Error): void;
 }
 
@@ -61,14 +61,20 @@ export class WalSegments {
   readonly #fullSegments: UsedSegment[];
   #current: Segment;
   #spare: Segment | undefined;
-  /** Whether the current segment has a durable batch. False only just after a rotation. */
+  /**
+   * Whether the current segment has a durable batch. False only just after switching to a new
+   * segment.
+   */
   #hasDurableBatch = true;
   #isCreatingSpare = false;
   /**
    * Whether an operation is waiting for the spare segment. If so, preallocation is not throttled.
    */
   #isSpareAwaited = false;
-  /** Whether creating the spare failed for lack of space. Only `retry` makes another attempt. */
+  /**
+   * Whether creating the spare segment failed for lack of space. No new attempt is made until
+   * `retry` is called.
+   */
   #isOutOfSpace = false;
   #isReportRequested = false;
   #onSpareCreated: (() => void) | undefined;
@@ -84,7 +90,9 @@ export class WalSegments {
     return this.#isCreatingSpare;
   }
 
-  /** Whether the batch can be written now, to the current segment or the spare. */
+  /**
+   * Whether the batch can be written now, to the current segment or to the preallocated next one.
+   */
   canAccept(batch: Batch): boolean {
     // Leave space for a commit index record, which may be added when the batch is dequeued.
     return this.#fits(batch, commitRecordBytes) || this.#spare !== undefined;
@@ -140,7 +148,7 @@ export class WalSegments {
     createSegment(disk, number, limits.segmentBytes, encodeHeader, onCreated, this.#mayThrottle);
   }
 
-  /** Like `prepareSpare`, but unthrottled, because a batch is waiting for the spare. */
+  /** Starts creating the spare segment at full speed, because a batch is waiting for it. */
   awaitSpare(): void {
     this.#isSpareAwaited = true;
     this.prepareSpare();

@@ -105,7 +105,10 @@ export class SnapshotFiles {
     });
   }
 
-  /** Registers an unfinished file open. `close` waits until the returned function is called. */
+  /**
+   * Registers a file that is still being opened. `close` waits until the returned function is
+   * called.
+   */
   #beginPendingOpen(): () => void {
     let onEnded = (): void => {};
     const handle: OpenHandle = {
@@ -159,7 +162,7 @@ function isSameBase(a: LogBase, b: LogBase): boolean {
 
 /** Writes a snapshot to a temporary file and renames it on commit. Removes the file on failure. */
 class WalSnapshotWriter implements SnapshotWriter {
-  /** Undefined once the file is committed or removed. */
+  /** The temporary file; undefined once it is committed or removed. */
   #file: GrowingFile | undefined;
   readonly #name: string;
   /** Called once, when the file is closed. */

@@ -45,7 +45,10 @@ class WalStore implements LogStore {
   readonly #group: number;
   readonly #limits: WalLimits;
   #releaseLock: Release | undefined;
-  /** Undefined until the folder is opened or bootstrapped, and after `close`. */
+  /**
+   * The open write-ahead log. Undefined until the folder is opened or bootstrapped, and after
+   * `close`.
+   */
   #log: WalLog | undefined;
   /**
    * Whether `open` found the folder empty. Only an empty folder can be bootstrapped without the
@@ -137,7 +140,8 @@ class WalStore implements LogStore {
     this.#enqueue(() => {
       const batches = this.#batches;
       const { base, entries } = write;
-      // Store an empty write as a vote record, so that it is reported as durable in its turn.
+      // Store an empty write as a vote record, so that it is reported as durable in order with the
+      // other writes.
       if (write.isVote || (base === undefined && entries.length === 0))
         batches.addVote(write.currentTerm, write.votedFor);
       if (base !== undefined) batches.addBase(base);
@@ -223,7 +227,7 @@ class WalStore implements LogStore {
     );
     const recovered = recoveredFrom(folder);
     // If the snapshot is newer than the term or the log on disk, first queue the records that bring
-    // them up to date.
+    // the term and the log up to date.
     if (recovered.currentTerm !== currentTerm)
       this.#batches.addVote(recovered.currentTerm, undefined);
     if (reconciled.needsReset) this.#batches.addBase(reconciled.base);
@@ -278,8 +282,8 @@ class WalStore implements LogStore {
   }
 
   /**
-   * Starts the next disk operations, and then reports the durable writes to the listener. This
-   * order keeps the disk busy.
+   * Starts the next disk operations, and then reports the durable writes to the listener. Doing it
+   * in this order keeps the disk busy while the listener runs.
    */
   #advance(): void {
     if (!this.#isClosed) this.#log?.segments.prepareSpare();
@@ -314,8 +318,8 @@ class WalStore implements LogStore {
   /** Completes a requested `close` once no work is left. */
   #closeIfIdle(): void {
     if (!this.#isClosed || (this.#isBusy && this.#log?.isWaitingForSpace !== true)) return;
-    // Wait for batches that can be written once the spare is ready. Batches that are waiting for
-    // free space are dropped; they were never acknowledged.
+    // Wait for batches that can be written once the next segment has been created. Batches that are
+    // waiting for free space are dropped; they were never acknowledged.
     if (this.#batches.next !== undefined && this.#log?.segments.isCreatingSpare) return;
     const log = this.#log;
     this.#log = undefined;

@@ -6,8 +6,8 @@ export interface WalStoreOptions {
   /** The disk that holds the log. No other store may use it while this one is open. */
   readonly disk: Disk;
   /**
-   * A number stored in every record and snapshot name; 0 by default. A log can be opened only with
-   * the number that it was written with.
+   * The group number, which is stored in every record and snapshot name; 0 by default. A log can be
+   * opened only with the group number that it was written with.
    */
   readonly group?: number;
   /**
