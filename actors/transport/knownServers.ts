@@ -52,9 +52,7 @@ export class KnownServers {
     this.#isJoining = isNewcomer;
   }
 
-  /**
-   * The bootstrap fingerprint, which identifies the cluster's initial members; empty if unknown.
-   */
+  /** A fingerprint of the cluster's initial members, which is empty while they are unknown. */
   get founding(): string {
     return this.#membership.founding;
   }
@@ -64,7 +62,7 @@ export class KnownServers {
     return this.#addresses.keys();
   }
 
-  /** This server's own address and configuration index, for its hello. */
+  /** This server's own address and configuration index, which it announces in its handshakes. */
   get ownAddress(): Pick<PeerInfo, 'address' | 'configurationIndex'> {
     const { index } = this.#membership;
     const address = index === 0 ? '' : (this.#addresses.get(this.#ownId) ?? '');
@@ -100,7 +98,7 @@ export class KnownServers {
     return [...new Set([latest, this.#startupAddresses.get(id) ?? latest])];
   }
 
-  /** Whether connections to this server may be kept or opened. */
+  /** Whether connections with the server `id` may be kept or opened. */
   isAllowed(id: ServerId): boolean {
     if (this.#retired.has(id)) return false;
     const info = this.#peerInfo.get(id);

@@ -38,7 +38,7 @@ export interface MemoryNetwork {
    * Drops all further messages from `from` to `to`, and closes the forward streams between them.
    */
   cut(from: ServerId, to: ServerId): void;
-  /** Undoes `cut`. */
+  /** Restores the delivery of messages from `from` to `to` after a call of `cut`. */
   heal(from: ServerId, to: ServerId): void;
 }
 
@@ -52,7 +52,7 @@ export function memoryNetwork(options: { defer: Clock['defer'] }): MemoryNetwork
   };
 }
 
-/** The open transports and the cut links. */
+/** The state that all transports of a network share: which are open, and which links are cut. */
 class Network {
   readonly queue: DeliveryQueue;
   readonly transports = new Map<ServerId, MemoryTransport>();
@@ -99,7 +99,7 @@ class MemoryTransport implements Transport {
   readonly #network: Network;
   readonly #links = new Map<ServerId, Link>();
   readonly #streams = new Set<MemoryForwardStream>();
-  /** Disconnected peers, whose in-flight messages are dropped. */
+  /** The peers that were disconnected. Messages from them that are still in flight are dropped. */
   readonly #disconnected = new Set<ServerId>();
   #handshake: Handshake | undefined;
 
@@ -173,7 +173,7 @@ class MemoryTransport implements Transport {
     this.#network.queue.run(done);
   }
 
-  /** Emits a delivered message. */
+  /** Emits an incoming message, unless this transport is closed or has disconnected the sender. */
   receive(message: Message): void {
     const isDisconnected = this.#disconnected.size > 0 && this.#disconnected.has(message.from);
     if (this.isOpen && !isDisconnected) this.messages$.next(message);
@@ -231,7 +231,7 @@ class MemoryTransport implements Transport {
     this.endStreamsWith(peer.serverId);
   }
 
-  /** Forgets rejected handshakes, since the new membership may allow them. */
+  /** Forgets rejected handshakes with `peer`, since they may succeed under the new membership. */
   #forgetRejections(peer: MemoryTransport): void {
     if (this.#links.get(peer.serverId)?.isAccepted === false) this.#links.delete(peer.serverId);
     if (peer.#links.get(this.serverId)?.isAccepted === false) peer.#links.delete(this.serverId);
@@ -302,7 +302,7 @@ class DeliveryQueue {
   }
 }
 
-/** The transport at one end of a stream. Closing it closes the stream. */
+/** The transport at one end of a stream. Closing that transport also closes the stream. */
 interface StreamEnd {
   readonly serverId: ServerId;
   readonly isOpen: boolean;

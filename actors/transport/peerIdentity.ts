@@ -19,7 +19,10 @@ export interface PeerIdentity {
   readonly isLocal?: boolean;
 }
 
-/** The identity of a peer without TLS. Its claimed server id is trusted as it is. */
+/**
+ * The identity of a peer that connects without TLS. The server id that it claims is trusted without
+ * proof.
+ */
 export const plainTextIdentity: PeerIdentity = {
   names: undefined,
   certificateError: undefined,

@@ -2,7 +2,10 @@
 import { SequenceMap } from '../pending/sequenceMap.js';
 import type { ForwardAnswer } from './transport.js';
 
-/** Default limit on the pending requests of a stream. Further requests get *not done* at once. */
+/**
+ * Default limit on the pending requests of a stream. Further requests get a `notDone` response at
+ * once.
+ */
 export const requestsMaxDefault = 65_536;
 
 /** Responses that the transport generates itself. */

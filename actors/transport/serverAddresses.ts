@@ -28,7 +28,7 @@ export class ServerAddresses {
     this.#rotation = rotation;
   }
 
-  /** Whether only one address is known. */
+  /** Whether exactly one server address is known, so that there is no other server to switch to. */
   get isSingle(): boolean {
     return this.#byPriority().flat().length === 1;
   }

@@ -6,10 +6,10 @@
  * threads by default. Further lookups wait in order. Therefore:
  *
  * - Each name has at most one lookup in flight.
- * - If a lookup is late or fails, callers get the name's last addresses (compare RFC 8767). Only
- *   the answer that the name does not exist discards them.
- * - Names whose last lookup timed out take turns, so together they occupy one thread.
- * - New names that DNS responds to go ahead of those that it does not respond to.
+ * - If a lookup is late or fails, callers get the name's last addresses (compare RFC 8767). They
+ *   are discarded only if a lookup reports that the name does not exist.
+ * - Names whose last lookup timed out are looked up one at a time, so they occupy one thread.
+ * - Among new names, those for which a DNS query gets a quick response are looked up first.
  */
 import dns, { type LookupAddress } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
@@ -32,6 +32,7 @@ export interface NameServices {
 /** A lookup counts as late after this many ms. */
 export const lateMs = 200;
 
+/** The lookup state and the last result of one host name. */
 interface Name {
   /**
    * The result that callers get if the next lookup is late. Undefined until the first lookup ends.
@@ -109,7 +110,7 @@ function notifyWaiters({ fallback, waiters }: Name): void {
 
 const systemServices: NameServices = {
   lookup(host, done) {
-    // The same hints as in `net.connect`.
+    // Use the same `getaddrinfo` flags that `net.connect` uses.
     const hints = process.platform === 'win32' ? 0 : dns.ADDRCONFIG;
     dns.lookup(host, { all: true, hints }, (error, addresses) => done(error ?? addresses));
   },
@@ -126,7 +127,7 @@ const systemServices: NameServices = {
   },
 };
 
-/** The resolver of this process. */
+/** The resolver that all servers and clients in this process share. */
 export const hostResolver = new HostResolver(systemServices);
 
 /** Adapts {@link hostResolver} to the `lookup` option of `net.connect` and `tls.connect`. */

@@ -9,7 +9,7 @@ import { bomEncoding } from '../../textEncoding.js';
 export function readSecretFile(path: string): string {
   try {
     const bytes = readFileSync(path);
-    // Invalid bytes are tolerated, since a token may be random bytes.
+    // Decode without rejecting invalid byte sequences, since a token may consist of random bytes.
     return normalizeSecret(new TextDecoder(bomEncoding(bytes)).decode(bytes));
   } catch (cause) {
     const { message } = cause as Error;

@@ -49,8 +49,8 @@ export interface TcpClientOptions {
   /** Upper limit for the reconnect delay, which grows with repeated failures. Default: 500. */
   readonly reconnectMaxMs?: number;
   /**
-   * Minimum interval between server switches. The client switches when a server responds *not
-   * done*, for example because it knows no leader. Default: 1,000.
+   * Minimum interval between server switches. The client switches when a server responds with
+   * `notDone`, for example because it knows no leader. Default: 1,000.
    */
   readonly stayMs?: number;
   /**
@@ -58,13 +58,13 @@ export interface TcpClientOptions {
    * 10,000.
    */
   readonly silenceMs?: number;
-  /** Limit on unsent bytes. Beyond it, requests get *not done*. Default: 16 MiB. */
+  /** Limit on unsent bytes. Beyond it, requests fail with `notDone`. Default: 16 MiB. */
   readonly queueBytesMax?: number;
-  /** Maximum size of a request or response; must match the servers. Default: 16 MiB. */
+  /** Maximum size of a request or response. It must equal the servers' setting. Default: 16 MiB. */
   readonly messageBytesMax?: number;
-  /** Limit on pending requests. Beyond it, requests get *not done*. Default: 4,096. */
+  /** Limit on pending requests. Further requests fail with `notDone`. Default: 4,096. */
   readonly requestsMax?: number;
-  /** Separate limit on pending watches. Beyond it, watches get *not done*. Default: 4,096. */
+  /** Separate limit on pending watches. Further watches fail with `notDone`. Default: 4,096. */
   readonly watchesMax?: number;
   /**
    * How long servers keep an idle watch open (their `watches.holdMs` setting). This time is added
@@ -79,7 +79,7 @@ export interface TcpClientPort {
    * Sends a request as soon as there is a connection. Calls `done` exactly once, asynchronously.
    */
   request(request: ForwardRequest, done: ResponseCallback): void;
-  /** Connection errors. Each distinct reason is emitted once. */
+  /** Emits connection errors, reporting each distinct reason only once. */
   readonly notices$: Observable<TransportNotice>;
   /** Fails all pending requests, and calls back once all sockets are closed. Idempotent. */
   close(done?: () => void): void;
@@ -93,7 +93,7 @@ export function tcpClientPort(options: TcpClientOptions): TcpClientPort {
 /** Handshake timeout for an advertised address that may be unreachable from here, in ms. */
 const unverifiedHandshakeMs = 1_000;
 
-/** Delay before repeating a members request that returned no usable addresses, in ms. */
+/** Delay, in ms, before asking again for the member list if it contained no usable addresses. */
 const membersRetryMs = 1_000;
 
 const noBytes = new Uint8Array(0);
@@ -117,7 +117,10 @@ class TcpClient implements TcpClientPort {
   #queuedBytes = 0;
   #queuedWatches = 0;
   #stream: TcpForwardStream | undefined;
-  /** Streams to previous servers that still have pending requests, each with its timeout timer. */
+  /**
+   * Streams to previously used servers that still have pending requests. Each maps to the timer
+   * that closes it if the responses take too long.
+   */
   readonly #drainingStreams = new Map<TcpForwardStream, NodeJS.Timeout>();
   readonly #stayMs: number;
   #lastSwitchMs = Number.NEGATIVE_INFINITY;

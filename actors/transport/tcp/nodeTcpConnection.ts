@@ -26,7 +26,7 @@ import { describeSocketError } from './nodeTcpError.js';
 export interface ConnectionHandler {
   /** A complete message arrived. Throwing a WireError closes the connection. */
   onMessage(body: Uint8Array): void;
-  /** A non-final fragment of a long message arrived. */
+  /** Called when a fragment of a long message arrives, except for its last fragment. */
   onFragment?(): void;
   /** All written data has been handed to the operating system. */
   onDrain?(): void;
@@ -39,7 +39,10 @@ export interface ConnectionHandler {
 /** Idle time before TCP keepalive probes start, in ms. */
 const keepAliveMs = 10_000;
 
-/** Once the socket buffers this many bytes, frames wait in a queue that urgent ones can skip. */
+/**
+ * Once the socket buffers this many bytes, further frames are queued. Urgent frames bypass that
+ * queue.
+ */
 const socketBytesMax = 512 * 1024;
 /** Limit on queued bytes written per event-loop tick, so that other connections get served. */
 const tickBytesMax = 512 * 1024;
@@ -67,7 +70,10 @@ export class TcpConnection {
   #isEnded = false;
   #lastError: string | undefined;
 
-  /** `messageBytesMax` limits outgoing messages, and incoming ones after `admit`. */
+  /**
+   * `messageBytesMax` limits the size of outgoing messages, and of incoming messages once the
+   * handshake is complete.
+   */
   constructor(socket: Socket, messageBytesMax: number) {
     this.#socket = socket;
     this.#messageBytesMax = messageBytesMax;
@@ -208,7 +214,7 @@ export class TcpConnection {
     queueMicrotask(this.#flush);
   }
 
-  /** Moves the frame being written from the direct buffer to the queue. */
+  /** Moves the frame that is being written from `#writer` to the queue. */
   #moveToQueue(): void {
     const body = this.#writer.finish().slice(this.#frameStart + frameHeaderBytes);
     this.#writer.truncate(this.#frameStart);
@@ -222,9 +228,9 @@ export class TcpConnection {
     const writer = this.#writer;
     if (writer.length > 0 && socket.writableLength <= socketBytesMax) {
       socket.write(writer.finish());
-      // The socket got the buffer itself, since a copy would make the write a third more expensive.
-      // The buffer can be reused only if the kernel accepted all of it; otherwise the socket still
-      // refers to it.
+      // The socket was given the writer's buffer without a copy, since copying would make the write
+      // a third more expensive. The buffer can be reused only if the kernel accepted all of it;
+      // otherwise the socket still refers to it.
       if (socket.writableLength === 0) writer.reset();
       else this.#writer = new ByteWriter();
     }
@@ -277,8 +283,8 @@ export class TcpConnection {
   };
 
   /**
-   * Removes an oversized frame from the direct buffer, and queues it for fragmentation unless it
-   * exceeds the maximum message size. This is rare, so the copy is acceptable.
+   * Removes an oversized frame from `#writer`, and queues it for fragmentation unless it exceeds
+   * the maximum message size. This is rare, so the copy is acceptable.
    */
   #extractLongFrame(bodyBytes: number): void {
     const buffered = this.#writer.finish();

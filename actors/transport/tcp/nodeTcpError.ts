@@ -14,7 +14,10 @@ export function loopbackNameMessage({ host, port }: Address, bound: Address): st
   );
 }
 
-/** Describes a socket error: an explanation for TLS errors, otherwise the system's code. */
+/**
+ * Returns an explanation of a TLS or DNS error. For other socket errors, returns the error code, or
+ * the message if there is no code.
+ */
 export function describeSocketError({ code = '', message }: NodeJS.ErrnoException): string {
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH|HTTP_REQUEST|UNSUPPORTED_PROTOCOL/u.test(code))
     return `it does not speak TLS 1.3, which this side requires: give it tls too (${code})`;

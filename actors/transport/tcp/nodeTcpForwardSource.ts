@@ -81,7 +81,8 @@ export class TcpForwardSource implements ConnectionHandler {
   }
 
   /**
-   * Backpressure: calls `run` once the send buffer has capacity, or never if the connection ends.
+   * Calls `run` once the send buffer has capacity. If the connection ends first, `run` is never
+   * called.
    */
   whenWritable(run: () => void): void {
     if (this.#connection.isEnded) return;

@@ -25,7 +25,7 @@ export const unopenedStream: ForwardStream = {
 
 /** Receives the events of a stream. */
 export interface StreamListener {
-  /** A response arrived. */
+  /** Called whenever a response arrives on the stream. */
   onResponse?(): void;
   /** The stream ended, and all of its pending requests were failed. */
   onEnd?(reason: string): void;
@@ -178,7 +178,7 @@ export class TcpForwardStream implements ForwardStream {
 
   #end(reason: string): void {
     this.#isEnded = true;
-    // If the handshake did not complete, no request was sent, so the outcome is *not done*.
+    // If the handshake did not complete, no request was sent, so all of them fail with `notDone`.
     for (const [, onResponse] of this.#heldRequests.splice(0))
       respondAsync(onResponse, notConnected(reason));
     this.#pending.settleAll(

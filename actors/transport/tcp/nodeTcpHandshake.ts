@@ -16,8 +16,8 @@ import type { TcpContext } from './nodeTcpContext.js';
 import type { OutgoingConnection } from './nodeTcpDial.js';
 
 /**
- * Runs the dialer's side. Calls `done` once: with undefined if both sides accepted, otherwise with
- * the reason for the failure. The timeout includes connecting.
+ * Runs the handshake on an outgoing connection. Calls `done` once: with undefined if both sides
+ * accepted, otherwise with the reason for the failure. The timeout includes the time to connect.
  */
 export function runDialerHandshake(
   { connection, whenIdentified }: OutgoingConnection,
@@ -57,7 +57,10 @@ export interface IncomingHandshake {
   readonly rejection: string | undefined;
 }
 
-/** Runs the listener's side. `checkCapacity` may reject the connection. Calls `done` once. */
+/**
+ * Runs the handshake on an incoming connection, and calls `done` once. The connection is rejected
+ * if `checkCapacity` returns a reason.
+ */
 export function runListenerHandshake(
   connection: TcpConnection,
   context: TcpContext,

@@ -34,9 +34,9 @@ export interface TcpOptions {
   /** Timeout after which a link to an unresponsive server is redialed. Default: 5,000. */
   readonly silenceMs?: number;
   /**
-   * Per-connection limit on unsent bytes; beyond it, messages are dropped and requests get *not
-   * done*. Reading also pauses at this many bytes of pending requests. Default: 16 MiB, twice the
-   * largest command.
+   * Per-connection limit on unsent bytes. Beyond it, messages are dropped and requests fail with
+   * `notDone`. Reading also pauses at this many bytes of pending requests. Default: 16 MiB, twice
+   * the largest command.
    */
   readonly queueBytesMax?: number;
   /** Maximum size of a message, sent or received. Must match on all servers. Default: 16 MiB. */
@@ -46,20 +46,23 @@ export interface TcpOptions {
    * closed. Default: 256.
    */
   readonly strangersMax?: number;
-  /** Limit on pending watches per connection. Further ones get *not done*. Default: 4,096. */
+  /** Limit on pending watches per connection. Further ones fail with `notDone`. Default: 4,096. */
   readonly watchesMax?: number;
   readonly forward?: {
-    /** Limit on pending requests per stream. Further ones get *not done*. Default: 65,536. */
+    /** Limit on pending requests per stream. Further ones fail with `notDone`. Default: 65,536. */
     readonly requestsMax?: number;
     /** Limit on incoming streams from other servers. Further ones are rejected. Default: 64. */
     readonly connectionsMax?: number;
   };
   readonly client?: {
-    /** Limit on pending requests per client. Further ones get *not done*. Default: 4,096. */
+    /** Limit on pending requests per client. Further ones fail with `notDone`. Default: 4,096. */
     readonly requestsMax?: number;
     /** Limit on connected clients. Further ones are rejected. Default: 1,024. */
     readonly connectionsMax?: number;
-    /** Like the top-level `queueBytesMax`, per client. Default: 4 MiB. */
+    /**
+     * Limit on the unsent bytes, and on the bytes of pending requests, of each client connection.
+     * Default: 4 MiB.
+     */
     readonly queueBytesMax?: number;
     /** Memory limit for the partially received requests of all clients. Default: 64 MiB. */
     readonly unfinishedBytesMax?: number;

@@ -14,7 +14,10 @@ import type { TcpConnection } from './nodeTcpConnection.js';
 import type { TcpContext } from './nodeTcpContext.js';
 import { runDialerHandshake } from './nodeTcpHandshake.js';
 
-/** A pause in sending longer than this fraction of `silenceMs` restarts the silence timeout. */
+/**
+ * If a link sends nothing for this fraction of `silenceMs`, it restarts the timeout after which it
+ * considers the peer unresponsive.
+ */
 const sendGapFraction = 0.2;
 
 /** The candidate addresses of a server. After a failed dial, the next one is tried. */
@@ -51,7 +54,10 @@ export class TcpLink {
     return this.#addresses[this.#addressIndex]!;
   }
 
-  /** Sends a message at the end of this tick, or drops it. */
+  /**
+   * Sends a message at the end of this tick. Drops it if the link is down or too many bytes are
+   * queued.
+   */
   send(message: Message): void {
     const connection = this.#connection;
     if (connection === undefined || this.#closeIfSilent(connection)) return;

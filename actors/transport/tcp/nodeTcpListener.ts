@@ -58,7 +58,8 @@ export class TcpListener {
     server.once('error', onListenError);
     hostResolver.resolve(address.host, (resolution) => {
       if (!Array.isArray(resolution)) return onListenError(resolution);
-      // A link-local IPv6 address cannot be bound without its interface.
+      // Avoid link-local IPv6 addresses, which cannot be bound without naming their network
+      // interface.
       const usable = resolution.find((candidate) => !/^fe[89ab].:/iu.test(candidate.address));
       const bound = { host: (usable ?? resolution[0]!).address, port: address.port };
       server.listen(bound, () => {

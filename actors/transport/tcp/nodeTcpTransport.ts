@@ -180,7 +180,8 @@ class TcpTransport implements Transport {
       done(
         error ?? (this.#state === 'open' ? undefined : new Error('closed while it was opening')),
       );
-      // The callback may have set the membership from the log, so dial only after it has run.
+      // `done` may have passed the membership from the log to this transport, so the peers are
+      // dialed only after it has run.
       if (this.#state === 'open') this.#links!.reconcile();
     });
   }

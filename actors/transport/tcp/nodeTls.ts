@@ -22,7 +22,7 @@ export { type TlsOptions, tlsFiles } from './nodeTlsFiles.js';
 /** TLS options, or a function that returns them and is polled so that certificates can rotate. */
 export type TlsSource = TlsOptions | (() => TlsOptions);
 
-/** Minimum interval between two calls of a source function, in ms. */
+/** Minimum interval, in ms, between two reloads of the certificates from a `TlsSource` function. */
 const reloadIntervalMs = 10_000;
 
 /** The certificates that one transport or client presents and trusts. */
@@ -83,7 +83,10 @@ export class TlsCredentials {
     } as const;
   }
 
-  /** Options for the dialer. A server without a valid certificate is dropped before the hello. */
+  /**
+   * Returns the TLS options for an outgoing connection. With them, a server without a valid
+   * certificate is disconnected before any handshake frame is sent to it.
+   */
   dialOptions(): ConnectionOptions {
     this.reloadIfDue();
     return {
