@@ -17,7 +17,7 @@ const targetMicros = 5;
 
 /** Prints the result, and returns whether the target was met. */
 export async function run(print: (line: string) => void): Promise<boolean> {
-  measure(); // warm-up
+  measure(); // Run once without using the result, to warm up the JIT compiler.
   const costMicros = median(Array.from({ length: rounds }, measure));
   const isMet = costMicros < targetMicros;
   print('One AppendEntries of one entry, follower, machine and stepper');

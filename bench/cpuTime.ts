@@ -15,7 +15,7 @@ export function processCpuSeconds(pids: readonly number[]): number {
  * character.
  */
 export function parseCpuSeconds(stat: string): number {
-  // The fields after the name start with field 3, the state.
+  // Split the text after the process name, so that `fields[0]` is field 3 of the file (the state).
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return (Number(fields[11]) + Number(fields[12])) / ticksPerSecond;
 }

@@ -45,8 +45,8 @@ export interface TransportOptions {
   /** The id of this server's store, which peers learn in the handshake. */
   readonly storeId: string;
   /**
-   * The bootstrap fingerprint, which identifies the cluster's initial members, if it is known.
-   * Peers with a different fingerprint are rejected.
+   * A fingerprint of the cluster's initial members, if they are known. Peers with a different
+   * fingerprint are rejected.
    */
   readonly founding?: string | undefined;
   /** Addresses by server id, including this server's, in the format of the transport. */
@@ -57,7 +57,7 @@ export interface TransportOptions {
   readonly wallMs?: (() => number) | undefined;
   /**
    * Whether this is a joining server that has no configuration yet. It admits every server of its
-   * cluster, and replies at the address in that server's hello.
+   * cluster, and replies to the address that the other server announces in the handshake.
    */
   readonly isNewcomer?: boolean | undefined;
 }
@@ -75,7 +75,7 @@ export interface Reach {
   readonly retired: readonly ServerId[];
   /** The minimum feature level of a peer. An older server is rejected: it would misread the log. */
   readonly level: number;
-  /** Bootstrap fingerprint, as in {@link TransportOptions}. */
+  /** A fingerprint of the cluster's initial members. Peers with a different one are rejected. */
   readonly founding: string;
   /** Log index of this configuration. A peer with a higher index is admitted even if unknown. */
   readonly index: number;
@@ -84,13 +84,15 @@ export interface Reach {
 /** A joining server (future learner), as it describes itself in the handshake. */
 export interface Newcomer {
   readonly storeId: string;
-  /** The highest feature level that its release supports. */
+  /** The highest feature level that the joining server's release supports. */
   readonly featureLevel: number;
 }
 
 /** An event that the transport reports to the server or its operator. */
 export type TransportNotice =
-  /** First handshake with a peer. The server should persist the peer's store id. */
+  /**
+   * This server completed its first handshake with a peer, and should persist that peer's store id.
+   */
   | { readonly type: 'metStore'; readonly serverId: ServerId; readonly storeId: string }
   /** A connection was rejected or failed. `reason` is one line, and includes any remedy. */
   | { readonly type: 'refused'; readonly peer: string; readonly reason: string }
@@ -146,8 +148,9 @@ export interface Forwarded extends ForwardRequest {
   /** Calls `run` once if the connection has ended, or ends, before the response is sent. */
   whenGone(run: () => void): void;
   /**
-   * Backpressure: calls `run` when the requester can accept a response. Queries are evaluated only
-   * then, so results do not pile up for a client that does not read. If absent, there is no limit.
+   * Calls `run` when the requester can accept a response. Queries are evaluated only then, so
+   * results do not pile up for a client that does not read. If this method is absent, a response
+   * may be sent at any time.
    */
   whenRoom?(run: () => void): void;
 }
@@ -175,13 +178,13 @@ export type ForwardAnswer =
 
 /**
  * An ordered stream of requests to one server. Each request is sent at most once. When the stream
- * ends, pending requests get *unknown*, and later ones get *not done*.
+ * ends, pending requests get the response `unknown`, and later ones get `notDone`.
  */
 export interface ForwardStream {
   /**
-   * Sends a request. `answer` is called exactly once, asynchronously: with *not done* if the
-   * request was not sent or the peer has no subscriber on `forwarded$`, and with *unknown* if it
-   * may have arrived but its response is lost.
+   * Sends a request. `answer` is called exactly once, asynchronously: with `notDone` if the request
+   * was not sent or the peer has no subscriber on `forwarded$`, and with `unknown` if it may have
+   * arrived but its response is lost.
    */
   request(request: ForwardRequest, answer: (answer: ForwardAnswer) => void): void;
   /** Closes the stream. Idempotent. */

@@ -14,7 +14,10 @@ const retainedChunkBytesMin = 4096;
  * chunks at the end is fast enough.
  */
 const preallocateBytesMin = 1024 * 1024;
-/** The final buffer is allocated early only if it is at most this many times the bytes received. */
+/**
+ * The final buffer is allocated early only if its size is at most this multiple of the bytes
+ * received so far.
+ */
 const preallocateRatioMax = 8;
 
 export class ByteAccumulator {

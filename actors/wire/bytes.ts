@@ -5,12 +5,12 @@
 
 const twoTo32 = 2 ** 32;
 const twoTo21 = 2 ** 21;
-/** Length from which `set` is faster than a copy loop. */
+/** From this length on, `Uint8Array.set` copies faster than a loop. */
 const bulkCopyBytesMin = 16;
 /**
- * A buffer above this size shrinks after `smallUsesMax` consecutive small uses. A single large
- * write thus does not hold memory forever, while repeated large writes still reuse the buffer
- * instead of slowly allocating a new one.
+ * A writer's buffer shrinks back to this size once `smallUsesMax` consecutive uses have needed no
+ * more. A single large write thus does not hold memory forever, while repeated large writes still
+ * reuse the buffer instead of slowly allocating a new one.
  */
 const keepBytesMax = 1024 * 1024;
 const smallUsesMax = 64;
@@ -28,7 +28,7 @@ export class ByteWriter {
   /** A view of `#bytes`, used because one `setUint32` is a third faster than four byte stores. */
   #view: DataView;
   #length = 0;
-  /** Number of consecutive uses that wrote at most `keepBytesMax`. */
+  /** How many times in a row the writer held at most `keepBytesMax` bytes when it was reset. */
   #smallUses = 0;
 
   constructor(capacity = 1024) {

@@ -30,7 +30,7 @@ const [t0, t1, t2, t3, t4, t5, t6, t7] = makeTables() as Tables;
 /** A native CRC-32 of `bytes` that continues from the checksum `seed`. */
 export type NativeCrc32 = (bytes: Uint8Array, seed: number) => number;
 
-/** Minimum input length for the native implementation. */
+/** Inputs of at least this many bytes are passed to the native implementation, if there is one. */
 const nativeBytesMin = 1_024;
 let nativeCrc32: NativeCrc32 | undefined;
 

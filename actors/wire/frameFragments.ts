@@ -34,8 +34,9 @@ export class FragmentAssembler {
   readonly #messageBytesMax: number;
   readonly #budget: MemoryBudget | undefined;
   readonly #received = new ByteAccumulator();
-  /** The first bytes of the message, and the total length predicted from them (0 if unknown). */
+  /** The first bytes of the message, from which its total length is predicted. */
   readonly #prefix = new Uint8Array(entryMessageBytesMin);
+  /** The predicted total length of the message, or 0 if it is unknown. */
   #predictedBytes = 0;
 
   constructor(messageBytesMax: number, budget?: MemoryBudget) {
@@ -82,7 +83,7 @@ export class FragmentAssembler {
   }
 }
 
-/** Size of a forwarded request without its command. */
+/** Size of a forwarded request's header, which is everything except its command, in bytes. */
 const requestHeaderBytes = 42;
 /**
  * The byte offsets of two fields in a forwarded request: the session id and the command length. The

@@ -19,7 +19,7 @@ const noBytes: Uint8Array = new Uint8Array(0);
 interface QueueItem {
   /** Encoded frames, or the start of the body of one long message. */
   readonly bytes: Uint8Array;
-  /** The rest of a long message. Not copied, so several connections can share it. */
+  /** The rest of a long message. It is not copied, so several connections can share it. */
   readonly payload: Uint8Array;
   readonly isLong: boolean;
   readonly tag: number;

@@ -160,7 +160,7 @@ function readMessage(reader: ByteReader, from: ServerId): Message {
     throw new RangeError(`a message of wire version ${version}, where ${wireVersion} was agreed`);
   const code = reader.u8();
   const group = reader.u32();
-  // A `Message` has no group field, so a message for another group must not be accepted.
+  // The decoded `Message` cannot record a Raft group, so only messages for group 0 are accepted.
   if (group !== 0) throw new RangeError(`a message for group ${group}; expected group 0`);
   const term = reader.u53();
   switch (code) {

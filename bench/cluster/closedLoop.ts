@@ -112,7 +112,7 @@ class ClosedLoop implements Load {
 
   connect(port: number, protocol: LoadProtocol, outstanding: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      // Reuses one receive buffer; Node would allocate a new one for every read.
+      // Reuse one receive buffer. Otherwise, Node would allocate a new one for every read.
       const onread = {
         buffer: new Uint8Array(receiveBytes),
         callback: (length: number, buffer: Uint8Array) => {

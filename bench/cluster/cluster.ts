@@ -41,10 +41,13 @@ const targets: readonly RatioTarget[] = [
 ];
 const idleMs = 3000;
 const idleMegabytesMax = 120;
-/** If other processes use more cores than this, the ratios are unreliable. */
+/** If other processes use more cores than this, the comparison of the two systems is unreliable. */
 const otherCoresMax = 0.3;
 
-/** Returns whether all targets were met. Throws if a system is not durable or a request fails. */
+/**
+ * Runs the benchmark, and returns whether all targets were met. Throws if a system is not durable
+ * or a request fails.
+ */
 export async function run(print: Print): Promise<boolean> {
   if (process.platform !== 'linux') {
     print(`skipped: processor time is read from /proc, which ${process.platform} does not have`);
@@ -140,7 +143,7 @@ const majority = 2;
 const tracedWriteCount = 200;
 /** How long the crash check writes before it kills the servers. */
 const killDelayMs = 1000;
-/** Maximum number of writes, in case killing the servers is delayed. */
+/** Maximum number of writes in the crash check, in case killing the servers is delayed. */
 const writesBeforeKillMax = 10_000;
 
 /**

@@ -22,7 +22,10 @@ const ackFlag = 0x1;
 const endHeadersFlag = 0x4;
 
 const http2HeaderBytes = 9;
-/** The default SETTINGS_MAX_FRAME_SIZE (RFC 9113, section 6.5.2), which this client keeps. */
+/**
+ * The largest frame payload, in bytes. This client does not change HTTP/2's default for
+ * SETTINGS_MAX_FRAME_SIZE (RFC 9113, section 6.5.2).
+ */
 const frameBytesMax = 16_384;
 const encoder = new TextEncoder();
 

@@ -4,7 +4,7 @@ const encoder = new TextEncoder();
 /** Protobuf wire type 2: a length followed by that many bytes. */
 const lengthDelimited = 2;
 
-/** etcd's PutRequest: field 1 is the key, field 2 the value. */
+/** Encodes an etcd PutRequest, in which field 1 is the key and field 2 is the value. */
 export function putRequest(key: string, value: string): Uint8Array {
   return grpcMessage(putFields(key, value));
 }
@@ -18,12 +18,12 @@ export function putAllRequest(keys: readonly string[], value: string): Uint8Arra
   return grpcMessage(concatenate(puts));
 }
 
-/** etcd's RangeRequest for the keys in [key, end). */
+/** Encodes an etcd RangeRequest for the keys in [key, end). */
 export function rangeToRequest(key: string, end: string): Uint8Array {
   return grpcMessage(concatenate([bytesField(1, key), bytesField(2, end)]));
 }
 
-/** etcd's RangeRequest for one key. The read is linearizable, which is etcd's default. */
+/** Encodes an etcd RangeRequest for one key. The read is linearizable, which is etcd's default. */
 export function rangeRequest(key: string): Uint8Array {
   return grpcMessage(bytesField(1, key));
 }

@@ -21,11 +21,11 @@ export interface Contender {
   connect(port: number): KeyValueClient;
 }
 
-/** A client for requests that are not timed, one at a time. */
+/** A client that sends one request at a time. It is used for checks, not for measurements. */
 export interface KeyValueClient {
   /** Resolves when the write is acknowledged. Rejects if it failed or its outcome is unknown. */
   set(key: string, value: string): Promise<unknown>;
-  /** A linearizable read. */
+  /** Reads the value of `key` linearizably. */
   get(key: string): Promise<string | undefined>;
   close(): void;
 }
@@ -103,7 +103,10 @@ export interface Measurement {
   readonly generatorMicroseconds: number;
 }
 
-/** Runs one round against the leader. Rejects if an operation fails. */
+/**
+ * Warms up, then measures one round of the workload against the leader. Rejects if an operation
+ * fails.
+ */
 async function measure(contender: Contender, workload: Workload): Promise<Measurement> {
   const { kind, connections, outstanding } = workload;
   const port = await contender.cluster.leaderPort();

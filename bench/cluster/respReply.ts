@@ -12,7 +12,7 @@ export type RespReply =
 const minus = 45;
 const carriageReturn = 13;
 const lineFeed = 10;
-/** No benchmark reply is larger than this. */
+/** The largest bulk string that is accepted, in bytes. No reply in a benchmark is larger. */
 const bulkBytesMax = 1024 * 1024;
 const lineBytesMax = 64 * 1024;
 

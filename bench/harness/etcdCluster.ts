@@ -80,7 +80,7 @@ export async function etcdCall<T>(port: number, method: string, request: object)
   return (await response.json()) as T;
 }
 
-/** etcd's status response. Numbers are strings, and zeros are omitted. */
+/** etcd's status response. It encodes numbers as strings, and omits fields whose value is zero. */
 interface EtcdStatus {
   readonly header: { readonly member_id: string };
   /** The member id of the leader. */

@@ -38,12 +38,15 @@ export abstract class ProcessCluster {
 
   protected abstract spawn(server: ServerIndex, bootstrap: boolean): ManagedProcess;
 
-  /** Fetches the status of each member. The default works for raftchart. */
+  /**
+   * Fetches the status of each member. This implementation queries raftchart servers; other systems
+   * override it.
+   */
   protected statuses(): Promise<ClusterStatus> {
     return Promise.all(this.memberPorts.map(fetchStatus));
   }
 
-  /** The servers that should be running. */
+  /** The servers that were started and have not been killed since. */
   get running(): readonly ServerIndex[] {
     return [...this.#processes.keys()];
   }

@@ -19,7 +19,7 @@ export function spawnLogged(
   env = process.env,
 ): ManagedProcess {
   registerCleanup();
-  // Detached, so that Ctrl-C reaches only the benchmark, which then kills its processes.
+  // Detach the process, so that Ctrl-C reaches only the benchmark, which then kills its processes.
   const child = new ManagedProcess(commandLine, { logPath, env, detached: true });
   runningProcesses.add(child);
   void child.ended.then(() => runningProcesses.delete(child));
@@ -73,7 +73,7 @@ function cleanUp(): void {
   }
 }
 
-/** Removes the parent folder only if it is empty, since it may hold the user's data. */
+/** Removes `folder` only if it is empty, since it may also hold the user's data. */
 function removeIfEmpty(folder: string): void {
   try {
     rmdirSync(folder);

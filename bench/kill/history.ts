@@ -32,7 +32,7 @@ export class AppendHistory {
     this.#nowMs = nowMs;
   }
 
-  /** Records that a worker sends its next tag now. */
+  /** Creates a unique string (tag) for a worker's next append, and records it as sent now. */
   send(worker: string, key: string): SentTag {
     const count = (this.#tagCounts.get(worker) ?? 0) + 1;
     this.#tagCounts.set(worker, count);
@@ -62,7 +62,10 @@ export class AppendHistory {
     return this.#lastAcknowledgedMs.get(worker) ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** Counts outcomes for workers whose names start with `prefix`. Pending appends are unknown. */
+  /**
+   * Counts the outcomes for workers whose names start with `prefix`. Appends still in flight count
+   * as `unknown`.
+   */
   counts(prefix = ''): Readonly<Record<AppendOutcome['type'], number>> {
     const counts = { done: 0, notDone: 0, unknown: 0 };
     for (const { tag, outcome } of this.sent) if (tag.startsWith(prefix)) counts[outcome.type]++;

@@ -10,7 +10,10 @@ export interface TlsOptions {
   /** This side's certificate, followed by any intermediates. Optional for a client. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
-  /** The CA for client certificates, which are not valid for servers. Default: `ca`. */
+  /**
+   * The CA that signs client certificates. A certificate that it signs cannot identify a server.
+   * Default: `ca`.
+   */
   readonly clientCa?: string | undefined;
 }
 
@@ -149,7 +152,8 @@ export function findDefects(material: TlsMaterial, isServer: boolean): ReadonlyM
   addValidity('cert', chain.slice(0, 1));
   const [own] = chain;
   if (own === undefined || !isServer) return defects;
-  // With a client CA, peers check the direct issuer; see `TlsCredentials.identify`.
+  // If a client CA is configured, peers require that a server CA signed the certificate directly,
+  // so intermediates do not count. See `TlsCredentials.identify`.
   const issuers = clientCas === undefined ? [...serverCas, ...chain.slice(1)] : serverCas;
   const cause = `is not signed by ${describePart(options, 'ca')}`;
   const hint = 'or a certificate in between is missing or expired';

@@ -26,7 +26,7 @@ export interface Appender {
   whenReady(): Promise<boolean>;
   /** Appends `text` to the value of `key`. Always resolves. */
   append(key: string, text: string): Promise<AppendOutcome>;
-  /** Closes the appender. An append in flight ends as *unknown*. */
+  /** Closes the appender. An append that is in flight ends with the outcome `unknown`. */
   close(): void;
 }
 
@@ -45,7 +45,7 @@ export interface AppendConnection {
 export interface FailoverOptions {
   /** Returns the client ports of the current members. */
   readonly ports: () => readonly number[];
-  /** Returns the index of the next server to try, below `count`. */
+  /** Picks the server to try next, and returns its index, which must be less than `count`. */
   readonly choose: (count: number) => number;
   /**
    * If no response arrives within this time, the outcome is *unknown* and the connection is closed.

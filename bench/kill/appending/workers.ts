@@ -84,8 +84,8 @@ export function addAppenders(workers: Workers, cluster: NamedCluster, seed: numb
 }
 
 /**
- * Starts as many workers for etcd as `addAppenders` does for raftchart. They use the timeouts of
- * the ioredis workers.
+ * Starts as many workers for etcd as `addAppenders` does for raftchart, with the same response
+ * timeouts as the ioredis workers. Returns a description of them.
  */
 export function addEtcdAppenders(workers: Workers, cluster: ProcessCluster, seed: number): string {
   const count = redisWorkerCount + clerkWorkerCount;

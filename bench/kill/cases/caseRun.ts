@@ -157,7 +157,8 @@ const titles = [
 ] as const;
 
 /**
- * Returns a trial's longest times without an acknowledgement. All its rounds must be leader kills.
+ * Returns a trial's longest times without an acknowledgement. The trial must contain no faults
+ * other than leader kills.
  */
 export function interruptionsOf({
   history: { acknowledgedMs },

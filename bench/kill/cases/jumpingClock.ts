@@ -1,7 +1,7 @@
 /**
- * Preload (`node --import jumpingClock.js?ms=500`) that makes the wall clock jump forward and back
- * by up to two hours, differently in each process. Jumps begin when the server first listens,
- * because a clock that is wrong at startup is a different fault.
+ * A module to preload (`node --import jumpingClock.js?ms=500`) that makes the wall clock jump
+ * forward and back by up to two hours, differently in each process. Jumps begin when the server
+ * first listens, because a clock that is wrong at startup is a different fault.
  */
 import { Server } from 'node:net';
 

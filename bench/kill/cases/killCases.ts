@@ -45,7 +45,7 @@ export interface BackgroundLoad {
   /** The keys that the load wrote, which are read at the end. */
   readonly keys: readonly string[];
   readonly stop: () => Promise<void>;
-  /** Returns a line for each wrong value. */
+  /** Checks the final values of the load's keys, and returns a message for each wrong one. */
   verify(values: ReadonlyMap<string, string>): readonly string[];
 }
 
@@ -62,7 +62,7 @@ const slowReaderLifetimeMs = 5_000;
 /** Delay between a writer's consecutive writes, and before a retry after any failure. */
 const pauseMs = 1_000;
 
-/** The write history of one key. Writes are numbered from 1. */
+/** The write history of one key that holds big values. Writes are numbered from 1. */
 export interface BigKey {
   readonly key: string;
   /** The number of the last write sent, or 0. */

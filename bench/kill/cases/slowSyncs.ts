@@ -1,6 +1,6 @@
 /**
- * Preload (`node --import slowSyncs.js?ms=150`) that emulates a slow disk: it delays the completion
- * of every sync and of every write to an `O_DSYNC` descriptor.
+ * A module to preload (`node --import slowSyncs.js?ms=150`) that emulates a slow disk: it delays
+ * the completion of every sync and of every write to an `O_DSYNC` descriptor.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
