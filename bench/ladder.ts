@@ -24,7 +24,10 @@ const noopStateMachine: MakeStateMachine<Command, Uint8Array> = () => ({
   restore: () => {},
 });
 
-/** Prints the results. The goals are informational, so it always returns true. */
+/**
+ * Runs the benchmark and prints the results. Always returns true, because missing a throughput goal
+ * does not count as a failure.
+ */
 export async function run(print: (line: string) => void): Promise<boolean> {
   print('Three servers in one process, in memory, empty commands, one core');
   for (const { outstanding, goal } of levels) {
@@ -33,7 +36,8 @@ export async function run(print: (line: string) => void): Promise<boolean> {
       stateMachine: noopStateMachine,
       codec: identityCodec,
     });
-    await measureRate(cluster, outstanding, levelMs / 4); // warm-up
+    // Run briefly without using the result, to warm up the JIT compiler.
+    await measureRate(cluster, outstanding, levelMs / 4);
     const rate = Math.round(await measureRate(cluster, outstanding, levelMs));
     await cluster.stop();
     const text = rate.toLocaleString('en').padStart(9);

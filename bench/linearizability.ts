@@ -32,7 +32,7 @@ const historyCases: readonly HistoryCase[] = [
   { name: 'with 3 keys', options: { ...size, keys: 3 } },
 ];
 
-/** Prints the table, and returns whether the target was met. */
+/** Runs the benchmark, prints its results, and returns whether the target time was met. */
 export async function run(print: Print): Promise<boolean> {
   print(
     'Linearizability: 50 clients, 1,700 operations on a key-value store; CPU ms per ' +
@@ -88,7 +88,7 @@ function applyAll(history: ReturnType<typeof kvHistory>): void {
   const states = new Map<string, string | null>();
   for (const { input } of history) {
     const next = kv.step(states.get(input.key) ?? null, input);
-    // Forces V8 to flatten the concatenated string.
+    // Reading a character forces V8 to flatten the concatenated string.
     if (next !== false && next !== null) next.charCodeAt(next.length - 1);
     if (next !== false) states.set(input.key, next);
   }

@@ -5,12 +5,12 @@ export interface PlotTheme {
   readonly text: string;
   readonly hint: string;
   readonly rule: string;
-  /** The acknowledgement histogram. */
+  /** The colour of the histogram of acknowledgements. */
   readonly histogram: string;
   /** The colour of the kill marker, and of the label for the time without acknowledgements. */
   readonly kill: string;
   readonly gap: string;
-  /** The marker for a completed recovery. */
+  /** The colour of the dot that shows when a killed server had caught up again. */
   readonly recovered: string;
 }
 

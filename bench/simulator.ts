@@ -21,14 +21,14 @@ const sumStateMachine = fromReducer({
   apply: (total, add: number) => ({ state: total + add, result: total + add }),
 });
 
-/** Prints the table, and returns whether the target was met. */
+/** Runs the benchmark, prints its results, and returns whether the target speed was met. */
 export async function run(print: Print): Promise<boolean> {
   const load: LoadItem<number>[] = [];
   for (let atMs = 600; atMs < durationMs; atMs += 1_000 / requestsPerSecond) {
     load.push({ at: atMs, client: load.length % 5, command: load.length });
   }
   print('Simulator: 5 servers, with codec, log store and all invariants, one core');
-  measure(scheduleWith(load)); // warm-up
+  measure(scheduleWith(load)); // Run once without using the result, to warm up the JIT compiler.
   const loadedSpeeds = Array.from({ length: rounds }, () => measure(scheduleWith(load)));
   const idleSpeeds = Array.from({ length: rounds }, () => measure(scheduleWith([])));
   const rate = median(loadedSpeeds.map((speed) => speed.eventsPerSecond));
@@ -51,7 +51,10 @@ interface SimulatorSpeed {
   readonly timesRealTime: number;
 }
 
-/** Measures CPU time, which is less sensitive to other load than wall time. */
+/**
+ * Simulates the schedule and returns the speed. It is based on CPU time, which is less sensitive to
+ * other load than wall time.
+ */
 function measure(schedule: Schedule<number>): SimulatorSpeed {
   const before = process.cpuUsage();
   const result = simulate({ schedule, seed: 1, stateMachine: sumStateMachine, laws: raftLaws });

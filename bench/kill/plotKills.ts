@@ -10,7 +10,7 @@ import type { PlotTheme } from '../plotTheme.js';
 import { countsPerBin, type Gap, gapMs } from './gaps.js';
 import type { RoundGaps } from './rounds.js';
 
-/** The time window that a row shows around its kill. */
+/** The width of a histogram bin, and how much time a row shows before and after its kill, in ms. */
 const [binMs, beforeMs, afterMs] = [10, 250, 1_500];
 
 /** One leader kill, as stored in kill.jsonl. Times are in ms since the kill. */
@@ -66,7 +66,7 @@ function leaderIdOf(leaderAndTerm: string): string {
   return leaderAndTerm.split(' ')[0]!;
 }
 
-/** Layout, in pixels. */
+/** The dimensions of the plot, in pixels. */
 const width = 960;
 const marginLeft = 84;
 const marginRight = 92;
@@ -142,7 +142,8 @@ function drawRow(kill: KillRow, countMax: number, baselineY: number): string[] {
 }
 
 /**
- * Returns the SVG path of the histogram, clipped at `countMax`. Integer units keep the path short.
+ * Returns the SVG path of the histogram, clipped at `countMax`. The coordinates are in bins and
+ * counts, since integers keep the path string short.
  */
 function histogramPath(counts: readonly number[], countMax: number): string {
   let path = 'M0 0';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { sleep } from '../../cli/polling.js';
 import { spawnRaftchart } from '../harness/processes.js';
 
-/** A change that has not succeeded within this time counts as stuck. */
+/** A command that has not succeeded within this time is no longer retried. */
 const changeTimeoutMs = 60_000;
 const retryDelayMs = 200;
 

@@ -39,7 +39,7 @@ export interface PlannedRound {
   readonly fault: ProcessFault;
   /** The position of this round among the rounds with the same fault, starting at 1. */
   readonly number: number;
-  /** Fault-free time before the round. */
+  /** How long the cluster runs without a fault before this round begins. */
   readonly quietMs: number;
   /** Which follower to target, if the fault targets one: 0 or 1. */
   readonly follower: number;

@@ -59,8 +59,8 @@ export async function runTrial(
 }
 
 /**
- * Minimum time for which a fault keeps the cluster leaderless. It exceeds the 5 s after which a
- * server without a leader rejects requests as *not done*.
+ * Minimum time for which the `kill majority` fault keeps the cluster leaderless. It exceeds the 5 s
+ * after which a server without a leader rejects requests with `notDone`.
  */
 const leaderlessMsMin = 6_000;
 

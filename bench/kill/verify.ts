@@ -159,7 +159,7 @@ function isAcknowledgedDuring({ sentMs, settledMs, outcome }: SentTag, { fromMs,
   return sentMs > fromMs || settledMs > fromMs + graceMs;
 }
 
-/** All values, as read through one server. */
+/** The values of all keys, as read through one server. */
 export interface Reading {
   /** Describes which server was read from, and which server was the leader at the time. */
   readonly source: string;

@@ -18,7 +18,10 @@ export class GeneratedText {
     writeFileSync(path, '');
   }
 
-  /** Appends text until the file has at least `bytes`. It overshoots by at most about 100 kB. */
+  /**
+   * Appends text until the file has at least `bytes` bytes. It may grow larger by up to about 100
+   * kB.
+   */
   growTo(bytes: number): void {
     while (this.#bytes < bytes) {
       const block = this.#randomBlock();

@@ -17,10 +17,16 @@ import { GeneratedText } from './generatedText.js';
 
 const defaultMegabytes = 500;
 const rounds = 3;
-/** The required speedup from a second worker. Lower for small inputs, where startup dominates. */
+/**
+ * Returns the speedup that a second worker must achieve. It is lower for small inputs, where
+ * startup time dominates.
+ */
 const speedUpMin = (megabytes: number): number => (megabytes < 2_000 ? 1.5 : 1.7);
 
-/** Prints the table, and returns whether every target was met. Throws if the counts differ. */
+/**
+ * Runs the benchmark, prints its results, and returns whether every target was met. Throws if the
+ * runs produce different word counts.
+ */
 export async function run(print: Print, megabytes = defaultMegabytes) {
   const folder = makeBenchFolder();
   const inputPath = join(folder, 'text.txt');
@@ -56,7 +62,10 @@ export async function run(print: Print, megabytes = defaultMegabytes) {
   );
 }
 
-/** Returns each contender's fastest run. Throws if their counts differ. */
+/**
+ * Runs each contender several times, and returns its fastest run. Throws if the runs produce
+ * different word counts.
+ */
 function bestOf(contenders: readonly (() => TimedRun)[]): TimedRun[] {
   const results = Array.from({ length: rounds }, () => contenders.map((run) => run()));
   const [{ counts }] = results[0] as [TimedRun];

@@ -2,7 +2,7 @@
 import { type PlotTheme, themes } from '../plotTheme.js';
 
 export interface MemoryPoint {
-  /** The input size. */
+  /** The size of the job's input, in MB. */
   readonly megabytes: number;
   /** The highest peak memory of any worker, in MB. */
   readonly worker: number;
@@ -14,7 +14,7 @@ export interface MemorySeries {
   readonly points: readonly MemoryPoint[];
 }
 
-/** Layout, in pixels. */
+/** The dimensions of the picture and of its plot area, in pixels. */
 const size = { width: 960, height: 460 } as const;
 const area = { left: 84, right: 720, top: 96, bottom: 396 } as const;
 /** The top of the memory axis, in MB. */

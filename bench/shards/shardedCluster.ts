@@ -29,7 +29,7 @@ export function settledGroups(cluster: RaftchartCluster): Promise<readonly Shard
   });
 }
 
-/** Fetches the groups from the process with this Redis port. */
+/** Fetches a report on each Raft group from the process with this Redis port. */
 export async function fetchGroups(port: number): Promise<readonly ShardGroupReport[]> {
   return (await fetchShardsReport(port)).groups;
 }
@@ -76,7 +76,7 @@ export async function applyPlanChange(
   await waitUntilNearlyDone?.();
   return waitFor('the slots to settle', settleTimeoutMs, async () => {
     const { plan, groups } = await fetchShardsReport(port);
-    // The process may not have received the new plan yet.
+    // Also compare the plan number, since the process may not have received the new plan yet.
     return plan >= number && groups.every(isSettled) ? groups : undefined;
   });
 }

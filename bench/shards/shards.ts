@@ -66,10 +66,13 @@ const workloads = [
   { outstanding: 64, ratioMin: 0.65 },
   { outstanding: 256, ratioMin: 0.8 },
 ];
-/** Many short rounds, so that noise affects both clusters equally. */
+/** The comparison uses many short rounds, so that noise affects both clusters equally. */
 const rounds = 40;
 const roundMs = 400;
-/** Long enough for the JIT to compile the leader and follower paths in every process. */
+/**
+ * The warm-up time. It is long enough for the JIT to compile the leader's and the followers' code
+ * in every process.
+ */
 const warmUpMs = 10_000;
 
 /** Compares the write throughput of three groups with that of one. Returns missed targets. */
@@ -177,8 +180,8 @@ const baselineMs = 1_000;
 const [speedupMin, downtimePercentMax] = [1.8, 5];
 
 /**
- * Number of timed moves after the warm-up move. The same number of untimed moves measures how long
- * keys are unavailable.
+ * Number of timed moves after the warm-up move. Just as many further moves are used to measure how
+ * long keys are unavailable.
  */
 const repeats = 4;
 
@@ -255,7 +258,7 @@ async function measureUnavailability(
       const baselineWaitMs = probe.takeLongestMs();
       const moved = move();
       await Promise.all([moved, load.run({ ended: moved })]);
-      // Lets the probes of the last slots receive their responses.
+      // Wait until the probes of the slots that moved last have received their responses.
       await sleep(200);
       longestMs = Math.max(longestMs, probe.takeLongestMs() - baselineWaitMs);
     }

@@ -38,7 +38,10 @@ const turnstile = setup({
   },
 });
 
-/** Prints the table, and returns whether every target was met. */
+/**
+ * Runs the benchmark with `count` instances, prints its results, and returns whether every target
+ * was met.
+ */
 export async function run(print: Print, count = defaultInstances) {
   print(
     `${formatNumber(count)} turnstiles with a timer each, ${serverCount} servers in this process`,
@@ -104,7 +107,10 @@ async function measureInstances(count: number) {
   }
 }
 
-/** Runs `operation` `count` times, concurrently, and returns the total and the average time. */
+/**
+ * Runs `operation` `count` times, up to `outstanding` at once, and returns the total and the
+ * average time in ms.
+ */
 async function timeOperations(count: number, operation: (index: number) => Promise<unknown>) {
   const startMs = performance.now();
   let next = 0;

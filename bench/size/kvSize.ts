@@ -16,7 +16,10 @@ const pauseMsMax = 100;
 /** The chunk size in which a snapshot is installed or read from disk. */
 const chunkBytes = 64 * 1024;
 
-/** Prints the table, and returns whether all pauses were within the limit. */
+/**
+ * Runs the benchmark, prints its results, and returns whether all event-loop pauses were within the
+ * limit.
+ */
 export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
   print(
     `Key-value store: ${formatNumber(keys)} keys of 16 bytes, values of ${valueBytes}, one core`,

@@ -53,7 +53,8 @@ export function liveBytes(): number {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   collect();
-  collect(); // frees the off-heap memory of objects that the first pass found dead
+  // A second collection frees the off-heap memory of objects that the first one found dead.
+  collect();
   const { heapUsed, external } = process.memoryUsage();
-  return heapUsed + external; // array buffers are part of `external`
+  return heapUsed + external; // `external` includes the array buffers.
 }

@@ -71,7 +71,10 @@ export class MonitoredServer {
     return this.waitForReport(description, (reports) => firstTimeWhen(reports, matches));
   }
 
-  /** Returns the same server with another folder and other settings. */
+  /**
+   * Returns a server with the same id and ports as this one, but with the given folder and
+   * settings.
+   */
   withFolder(folder: string, settings: Partial<Settings>): MonitoredServer {
     return new MonitoredServer({ ...this.options, folder, settings });
   }
@@ -83,7 +86,10 @@ export class MonitoredServer {
     return this.waitForStatus('a snapshot', ({ snapshotIndex }) => snapshotIndex >= targetIndex);
   }
 
-  /** Takes a snapshot that covers `entries`, and waits until the log is compacted. */
+  /**
+   * Waits until at least `entries` log entries are applied, takes a snapshot, and waits until the
+   * log is compacted.
+   */
   async compact(entries: number): Promise<void> {
     await this.waitForStatus(
       'all entries to be applied',

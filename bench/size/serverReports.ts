@@ -45,8 +45,8 @@ export interface LoopDelays {
   readonly p99: number;
   readonly longest: number;
   /**
-   * The longest delay after capping each at the CPU time used during it. This excludes time in
-   * which the process was descheduled.
+   * The longest delay, counting each delay only up to the CPU time that the process used during it.
+   * This excludes time in which the process was descheduled.
    */
   readonly longestOnCpu: number;
 }

@@ -26,7 +26,10 @@ const defaultKeys = 1_000_000;
 const fillOutstanding = 512;
 const faults: readonly InstallFault[] = ['none', 'stopped', 'killed'];
 
-/** Prints the tables, and returns whether there was no long pause and no election. */
+/**
+ * Runs the benchmark, prints its results, and returns true if no server's event loop paused for too
+ * long and no election took place.
+ */
 export async function run(print: Print, keys = defaultKeys): Promise<boolean> {
   print(`Three servers, ${formatNumber(keys)} keys of 16 bytes, values of 100`);
   const servers = await createMonitoredServers(join(makeBenchFolder(), 'filled'), 3);
@@ -108,7 +111,7 @@ const faultTexts: Readonly<Record<InstallFault, string>> = {
 };
 
 const outstanding = 64;
-/** Duration of the baseline measurement of writes. */
+/** How long writes are measured before a join or a snapshot, as a baseline for comparison. */
 const baselineMs = 3_000;
 const suspendMs = 1_000;
 /** The longest event-loop pause allowed: half of the minimum election timeout. */

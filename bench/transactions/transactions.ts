@@ -135,7 +135,7 @@ export class CrossGroupKeys {
 export interface WorkloadComparison {
   readonly name: string;
   readonly baselineName: string;
-  /** Regression threshold for the throughput relative to the baseline. */
+  /** The lowest acceptable ratio of this workload's throughput to the baseline's. */
   readonly ratioMin: number;
   open(port: number): Promise<Load>;
   openBaseline(ports: { readonly raftchart: number; readonly etcd: number }): Promise<Load>;

@@ -21,7 +21,10 @@ export class ChangingCluster extends ProcessCluster {
   readonly #folder: string;
   readonly #clientPorts: number[];
   readonly #raftPorts: number[];
-  /** Each server's own arguments, by server index, reused when it restarts. */
+  /**
+   * The command-line arguments that are specific to each server, by server index. They are reused
+   * when the server restarts.
+   */
   readonly #serverArgs: string[][] = [];
   /** The servers that should be running, including those that are joining or being removed. */
   readonly #running = new Set<ServerIndex>();
@@ -92,8 +95,9 @@ export class ChangingCluster extends ProcessCluster {
 
   /** Resolves when a removed server has exited on its own, with exit code 0. Rejects otherwise. */
   async waitForExit(server: ServerIndex): Promise<void> {
-    // Delete the server from the set twice, because a restart in progress would add it again. A
-    // server that is restarted in this way then learns of its removal.
+    // Remove the server from `#running` both before and after any restart in progress, because that
+    // restart would add it again. The restarted server then learns that it was removed from the
+    // cluster.
     this.#running.delete(server);
     await this.#lastRestart;
     this.#running.delete(server);

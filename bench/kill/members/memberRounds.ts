@@ -27,7 +27,10 @@ export const stepsPerCycle = cycle.length;
 
 const joiningCounts: Readonly<Record<StepKind, number>> = { replace: 1, remove: 0, add: 2 };
 
-/** Returns step `index`, counted from 0. Removals alternate between the leader and a follower. */
+/**
+ * Returns the membership change at position `index`, counted from 0. Removals alternate between the
+ * leader and a follower.
+ */
 export function memberStep(index: number): MemberStep {
   const kindOf = (i: number): StepKind => cycle[i % cycle.length]!;
   const kind = kindOf(index);
@@ -56,7 +59,9 @@ export function memberArgs(
 
 /** A completed membership change. Times come from the clock of the append history. */
 export interface MemberRound {
-  /** The command line, without addresses. */
+  /**
+   * The arguments of the `raftchart` command that made the change, without the servers' addresses.
+   */
   readonly command: string;
   /** Number of members after the change. */
   readonly memberCount: number;

@@ -34,7 +34,7 @@ import {
 const warmUpMs = 2_000;
 const baselineMs = 5_000;
 
-/** Timeout for a client's acknowledgement while no fault is active. */
+/** How long a client may wait for an acknowledgement while no fault is active. */
 const ackTimeoutMs = 30_000;
 
 interface RunContext {

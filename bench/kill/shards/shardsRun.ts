@@ -158,7 +158,10 @@ class Accounts {
     return `${this.#transferCount} transfers between accounts, ${reads}`;
   }
 
-  /** Contains a message if any read found a wrong total balance. */
+  /**
+   * A message about the reads that found a wrong total balance, or an empty list if there were
+   * none.
+   */
   get violations(): readonly string[] {
     return this.#wrongTotals.length === 0
       ? []

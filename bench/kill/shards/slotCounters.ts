@@ -35,7 +35,7 @@ export class SlotCounters {
   /** The values that INCR returned, by slot. */
   readonly #returnedValues: Set<number>[] = counterKeys.map(() => new Set());
   readonly #unknownCounts = new Uint32Array(slotCount);
-  /** Values that INCR returned more than once. */
+  /** A description of each case in which INCR returned the same value twice for one counter. */
   readonly #duplicates: string[] = [];
   readonly counts = { done: 0, notDone: 0, unknown: 0 };
 
@@ -101,7 +101,10 @@ export interface CounterClientOptions {
   readonly onAcknowledged: () => void;
 }
 
-/** Clients that are not cluster-aware and increment random counters through random servers. */
+/**
+ * Clients that increment random counters through random servers, regardless of which group owns a
+ * counter.
+ */
 export class CounterClients {
   readonly #options: CounterClientOptions;
   readonly #loops: readonly Promise<void>[];
