@@ -2,8 +2,8 @@
 import { oneLine } from '../actors/oneLine.js';
 
 /**
- * Longer messages are truncated. The CLI's own messages are shorter than this, since they contain
- * at most a few paths.
+ * The maximum length of an error message; longer ones are truncated. The CLI's own messages stay
+ * below this limit, since they contain at most a few paths.
  */
 const messageCharsMax = 1000;
 
@@ -16,7 +16,7 @@ interface CliErrorOptions extends ErrorOptions {
 export class CliError extends Error {
   readonly exitCode: number;
 
-  /** `line` should state what is wrong, where, and how to fix it. */
+  /** The message should state what is wrong, where, and how to fix it. */
   constructor(line: string, { exitCode = 1, ...options }: CliErrorOptions = {}) {
     super(oneLine(line, messageCharsMax), options);
     this.name = 'CliError';

@@ -1,7 +1,8 @@
 /**
- * Bootstraps the cluster of `start`, but only if no server has data. A folder that is empty while
- * others are not has been wiped. Its server has forgotten its votes and acknowledged entries, so
- * bootstrapping it again could lose committed data. It stays down until it is replaced.
+ * Bootstraps the local cluster of `raftchart start`, but only if no server has data. If one
+ * server's folder is empty while others are not, it has been wiped. That server has forgotten its
+ * votes and acknowledged entries, so bootstrapping it again could lose committed data. It stays
+ * down until it is replaced.
  */
 import { unlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -77,8 +78,8 @@ function assertFolderOwner(
 }
 
 /**
- * Rejects if the folder holds more servers than planned. Starting only three of five servers would
- * give a cluster that tolerates no failure.
+ * Rejects if the cluster's folder holds more servers than the plan lists. Starting only three of
+ * five servers would give a cluster that tolerates no failure.
  */
 async function assertNoExtraServers({ folder, servers }: ClusterPlan): Promise<void> {
   const nextId = `s${servers.length + 1}`;

@@ -20,7 +20,10 @@ export interface ClusterPlan {
   readonly servers: readonly PlannedServer[];
   /** Number of Raft groups that each process hosts. Default: 1. */
   readonly groups?: number;
-  /** Addresses of members that have no data in the folder and are not started. */
+  /**
+   * The Raft addresses, by server id, of members that have no data in `folder` and are therefore
+   * not started.
+   */
   readonly absent?: Readonly<Record<ServerId, string>>;
   /** Ids of removed servers, which cannot be reused. */
   readonly retired?: readonly ServerId[];
@@ -36,7 +39,10 @@ export interface PlanOptions {
   readonly servers: number;
 }
 
-/** `start` listens only on loopback, because any client that connects has full access. */
+/**
+ * The host on which `raftchart start` listens. It is loopback only, because any client that
+ * connects has full access.
+ */
 export const loopback = '127.0.0.1';
 
 /** Plans servers s1, s2... on consecutive ports. */
@@ -64,15 +70,18 @@ export function planWithout(plan: ClusterPlan, lost: readonly PlannedServer[]): 
   return { ...plan, absent, servers: plan.servers.filter((server) => !lost.includes(server)) };
 }
 
-/** Returns an id of the form `s4` that is higher than all used ones. */
+/**
+ * Returns a new server id, such as `s4`, whose number is higher than that of every id in `usedIds`.
+ */
 export function nextServerId(usedIds: readonly ServerId[]): ServerId {
   const numbers = usedIds.map((id) => Number(/^s(\d{1,15})$/u.exec(id)?.[1] ?? 0));
   return `s${numbers.reduce((a, b) => Math.max(a, b), 0) + 1}`;
 }
 
 /**
- * Returns the commands that replace each absent server with a new one. The new server takes over
- * the ports of the old one, so that the ports for clients and for additional groups do not change.
+ * Returns the commands that replace each member that has no local data with a new server. The new
+ * server takes over the ports of the old one, so that the ports for clients and for additional Raft
+ * groups do not change.
  */
 export function replacementLines(
   plan: ClusterPlan,

@@ -42,7 +42,9 @@ export class ClusterPoller {
     return this.#waitFor('a leader', () => true);
   }
 
-  /** Waits until all servers have applied the committed entries, except for the last `lagMax`. */
+  /**
+   * Waits until every server is at most `lagMax` entries behind in applying the committed entries.
+   */
   caughtUp(lagMax = 0): Promise<ServerStatus> {
     // Compare the servers' current statuses with the leader's earlier status, so that they can
     // catch up even while writes continue.

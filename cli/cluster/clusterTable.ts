@@ -40,7 +40,10 @@ const groupColumns = [
   folderColumn,
 ];
 
-/** Returns a header and a line per server, truncated to `width`. */
+/**
+ * Returns the lines of the table: a header and one line per server, each truncated to `width`
+ * characters.
+ */
 export function clusterTable(
   rows: readonly ServerRow[],
   width: number,
@@ -70,8 +73,8 @@ function cellsOf(row: ServerRow): string[] {
 }
 
 /**
- * Returns the cells of a process that hosts several groups. The applied entries of all groups are
- * summed, which is enough to show activity.
+ * Returns the table cells for a process that hosts several Raft groups. The APPLIED cell is the sum
+ * over all groups, which is enough to show activity.
  */
 function groupCellsOf({ id, pid, address, folder, state, groups = {} }: ServerRow): string[] {
   const statuses = Object.entries(groups);

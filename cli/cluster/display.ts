@@ -1,6 +1,6 @@
 /**
- * Displays the cluster of `start`. On a terminal it draws a live table; otherwise it prints a line
- * whenever the leader changes.
+ * Displays the state of the cluster that `raftchart start` runs. On a terminal it draws a live
+ * table; otherwise it prints a line whenever the leader changes.
  */
 
 import type { TerminalOutput } from '../terminal/linesInPlace.js';
@@ -83,13 +83,16 @@ class ChangeLines implements Display {
   close(): void {}
 }
 
-/** Returns the leader with the highest term, since a deposed leader may still claim the role. */
+/**
+ * Returns the leader's row. A deposed leader may still claim the role, so the row with the highest
+ * term is chosen.
+ */
 export function leaderRow(rows: readonly ServerRow[]): ServerRow | undefined {
   const leaders = rows.filter((row) => roleText(row) === 'leader');
   return leaders.sort((a, b) => b.status!.term - a.status!.term)[0];
 }
 
-/** Describes the leader of each group. Returns undefined while any group has none. */
+/** Describes the leader of each Raft group. Returns undefined while any group has no leader. */
 function describeLeaders(rows: readonly ServerRow[]): ReadonlyMap<string, string> | undefined {
   const names = [...new Set(rows.flatMap(({ groups = {} }) => Object.keys(groups)))];
   const leaders = new Map<string, string>();

@@ -27,8 +27,9 @@ export async function init(options: InitOptions): Promise<void> {
 }
 
 /**
- * Bootstraps the server in each group that is missing from its folder, and returns the names of
- * those groups. If none is missing, changes nothing and rejects with a {@link CliError}.
+ * Bootstraps the server in each Raft group that its folder does not hold yet, and returns the names
+ * of those groups. If the folder already holds all groups, changes nothing and rejects with a
+ * {@link CliError}.
  */
 export async function bootstrapFolder(options: InitOptions): Promise<readonly string[]> {
   const { id, cluster, servers, data, groups = 1 } = options;

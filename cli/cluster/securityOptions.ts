@@ -8,11 +8,17 @@ import type { TlsOptions } from '../../actors/transport/tcp/nodeTls.js';
 import { CliError } from '../cliError.js';
 
 export interface ProtectionOptions {
-  /** Paths of the servers' CA certificate, and of this process's certificate and key. */
+  /**
+   * The path of the certificate of the CA that signed the servers. The next two fields are the
+   * paths of this process's own certificate and key.
+   */
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
-  /** Servers only: path of the CA certificate for native clients. */
+  /**
+   * The path of the certificate of the CA that signed the native (non-Redis) clients. Only servers
+   * use it.
+   */
   readonly tlsClientCa?: string;
   /** Path of the file with the token that native clients must present. */
   readonly clientTokenFile?: string;
@@ -39,7 +45,7 @@ export function addServerProtection(serve: Command): Command {
   return addPlainTextOption(serve);
 }
 
-/** Adds the security options of a native client. */
+/** Adds the security options of a command that connects to the Raft port as a client. */
 export function addClientProtection(command: Command): Command {
   command
     .option('--tls-ca <file>', 'certificate of the CA that signed the servers, if they use TLS')

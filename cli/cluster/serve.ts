@@ -22,7 +22,10 @@ import { type ProtectionOptions, readTokenFile, tlsPathsOf } from './securityOpt
 import { ipcSupervisor, type StopMode, type Supervisor, terminalSupervisor } from './supervisor.js';
 import { statusIntervalMs } from './supervisorMessages.js';
 
-/** Shutdown time allowed beyond `drainMs`, for a leadership transfer and a final sync. */
+/**
+ * The extra time that a shutdown may take after waiting for requests in flight (`drainMs`). It
+ * covers a leadership transfer and a final disk sync.
+ */
 const shutdownGraceMs = 5_000;
 
 export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOptions {
@@ -46,7 +49,7 @@ export interface ServeOptions extends Omit<InitOptions, 'servers'>, ProtectionOp
   readonly bootstrap?: boolean;
   /** Addresses of servers in the running cluster that this server joins. */
   readonly join?: readonly Address[];
-  /** The advertised address. Default: `listen`. */
+  /** The address that this server advertises to the other servers. Default: `listen`. */
   readonly address?: Address;
   /** Whether `raftchart start` spawned this process and expects reports over IPC. */
   readonly supervised?: boolean;
@@ -151,7 +154,8 @@ async function runUntilStopped(
       if (!isStopping) forceExitAfter(options.drainMs + shutdownGraceMs, supervisor);
       isStopping = true;
       const isLeader = Object.values(server.statuses()).some(({ role }) => role === 'leader');
-      // A failed transfer is reported as a notice, and the server stops anyway.
+      // If the leadership transfer fails, the failure is reported as a notice, and the server stops
+      // anyway.
       if (mode === 'handOver' && isLeader) server.transfer(undefined, () => server.stop(resolve));
       else server.stop(resolve);
     };
@@ -167,7 +171,7 @@ async function runUntilStopped(
   });
   server.onNotice((notice) => supervisor.report({ type: 'notice', notice }));
   const start = promisify((done: (error: Error | undefined) => void) => server.start(done));
-  // A stop request during startup makes `start()` fail. That failure is not an error.
+  // A stop request during startup makes `start()` fail. That failure is expected, so it is ignored.
   await start().catch((error) => isStopping || throwAsCliError(error));
   const stopReporting = reportStatusChanges(server, supervisor);
   if (server.status().members.length === 0) for (const line of instructions) console.log(line);
@@ -210,7 +214,10 @@ interface FirstGroupOptions {
   readonly id: ServerId;
   readonly cluster: string;
   readonly data: string;
-  /** The addresses of the first group. Default: those stored in each group's folder. */
+  /**
+   * The servers' addresses in the first Raft group, from which those of the other groups are
+   * derived. Default: the addresses stored in each group's folder.
+   */
   readonly servers?: Readonly<Record<ServerId, string>> | undefined;
   readonly listen?: Address | undefined;
 }

@@ -13,9 +13,12 @@ import type { GroupStatuses, ServerMessage, SupervisorCommand } from './supervis
 /** A server that has not exited this long after the stop command is killed. */
 export const stopTimeoutMs = 5_000;
 
-/** Number of trailing stderr characters that are kept. */
+/** How many characters from the end of a server's stderr are kept. */
 const stderrCharsMax = 8_192;
-/** How long a stopping server waits for its clients. Less than {@link stopTimeoutMs}. */
+/**
+ * How long a stopping server waits for client requests in flight. It is less than {@link
+ * stopTimeoutMs}.
+ */
 const drainMs = 2_000;
 
 /** Settings that all servers share. */
@@ -36,8 +39,9 @@ export interface ServerListener {
 }
 
 /**
- * `up`: accepts Redis clients. `down`: exited unexpectedly. `stopped`: exited on request.
- * `removed`: was removed from the cluster.
+ * The state of a server process. It is `up` while it accepts Redis clients, `down` after an
+ * unexpected exit, `stopped` after an exit on request, and `removed` after its removal from the
+ * cluster.
  */
 export type ServerState = 'starting' | 'up' | 'stopping' | 'stopped' | 'removed' | 'down';
 
@@ -51,7 +55,7 @@ export class ServerProcess {
   groups: GroupStatuses = {};
   /** Why the process exited: its last line of stderr, or else its signal or exit code. */
   exitReason = '';
-  /** The stderr lines before `exitReason`. */
+  /** The lines that the process wrote to stderr, except the one used as `exitReason`. */
   stderrLines: readonly string[] = [];
   readonly #process: ManagedProcess;
   readonly #ended: Promise<void>;
@@ -74,7 +78,8 @@ export class ServerProcess {
       env: {
         ...process.env,
         NODE_ENV: 'production',
-        // The password goes in the environment, because any user of the machine can read arguments.
+        // The password goes in the environment, because any user of the machine can read a
+        // process's command line.
         ...(password === undefined ? {} : { RAFTCHART_PASSWORD: password }),
       },
     });
@@ -116,7 +121,7 @@ export class ServerProcess {
     this.#listener.onChange(this);
   }
 
-  /** Whether the server has reached a final state. */
+  /** Whether the server has stopped, was removed from the cluster or is down. */
   get isFinished(): boolean {
     return ['stopped', 'removed', 'down'].includes(this.state);
   }

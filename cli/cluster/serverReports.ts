@@ -11,7 +11,7 @@ export interface ServersOptions {
   readonly password?: string;
 }
 
-/** One server's report, or the error that prevented it. */
+/** The status report of one server, or the error that occurred while fetching it. */
 export interface ReportResult {
   readonly address: Address;
   readonly report: KvReport | undefined;

@@ -7,12 +7,16 @@ import { poll } from '../polling.js';
 import { assertNoError, sendRedisCommands } from './redisClient.js';
 import { fetchReport, type ServersOptions } from './serverReports.js';
 
-/** Timeout for waiting. A snapshot that takes longer continues on the server. */
+/**
+ * How long the command waits for one snapshot. A snapshot that takes longer continues on the
+ * server.
+ */
 const snapshotTimeoutMs = 600_000;
 const pollIntervalMs = 20;
 
 /**
- * Snapshots one server at a time, so that a majority stays fast. Rejects with a {@link CliError}.
+ * Makes the servers take their snapshots one at a time, so that a majority is never slowed down at
+ * once. Rejects with a {@link CliError} on failure.
  */
 export async function takeSnapshots({ connect, password }: ServersOptions): Promise<void> {
   for (const address of connect) {

@@ -50,8 +50,8 @@ export interface StartOptions extends PlanOptions {
 }
 
 /**
- * How long a notice is held back. If the server that it concerns turns out to be down during this
- * time, the notice is dropped.
+ * How long to wait before printing one server's notice about another. If the other server turns out
+ * to be down during this time, the notice is dropped.
  */
 const noticeDelayMs = 1_000;
 
@@ -96,8 +96,8 @@ export async function startCluster(options: StartOptions): Promise<void> {
 }
 
 /**
- * Throws if groups are to be added while a server is absent. The new groups would permanently lack
- * that member.
+ * Throws if Raft groups are to be added while a member has no local data. The new groups would
+ * permanently lack that member.
  */
 function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroups: number): void {
   const [absentId] = Object.keys(absent);
@@ -105,7 +105,10 @@ function assertCanAddGroups({ absent = {} }: ClusterPlan, newGroups: number): vo
   throw new CliError(`${absentId} has no data here: replace it before adding groups`);
 }
 
-/** Exits if a hung disk blocks the bootstrap after a signal. */
+/**
+ * Exits the process. It is called if a hung disk keeps the bootstrap from finishing after a stop
+ * signal.
+ */
 function abortBootstrap(): void {
   console.error('raftchart: the disk did not respond in time; the bootstrap is incomplete');
   process.exit(1);
@@ -310,7 +313,8 @@ async function findServerFolders(data: string, cluster: string) {
 }
 
 /**
- * Converts a member to a server to start locally. Returns undefined if it is on another machine.
+ * Returns the ports and folder with which to start a member locally. Returns undefined if the
+ * member is on another machine.
  */
 function toPlannedServer({ id, address }: Member, folder: string): PlannedServer | undefined {
   const parsed = parseAddress(address);

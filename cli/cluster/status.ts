@@ -106,7 +106,7 @@ export function statusTable(results: readonly ReportResult[]): string[] {
   return textTable([{ title: 'GROUP', align: 'left' }, address, ...statusColumns], rows);
 }
 
-/** Returns the rows of one group. */
+/** Returns the table rows of one Raft group, with one row per server. */
 function rowsOf(results: readonly ReportResult[]): readonly string[][] {
   const leader = leaderReport(results);
   return results.map(({ address, report }) => {
@@ -132,7 +132,10 @@ export function statusDocument(results: readonly ReportResult[]): object {
   };
 }
 
-/** Formats the data size as a percentage of its limit. Older servers report neither value. */
+/**
+ * Formats the data size as a percentage of its limit. Servers of earlier releases report neither
+ * the size nor the limit.
+ */
 function memoryPercent({ dataBytes, dataBytesMax }: Partial<KvReport>): string | undefined {
   if (dataBytes === undefined || !dataBytesMax) return undefined;
   return `${Math.round((100 * dataBytes) / dataBytesMax)}%`;

@@ -1,6 +1,7 @@
 /**
- * Bootstraps the additional groups of a local cluster. As with the first group, this happens once:
- * a folder that is empty while the others have been used was wiped, and is not bootstrapped again.
+ * Bootstraps the Raft groups of a local cluster other than the first. Like the first group, each is
+ * bootstrapped only once. If a server's folder is empty while the other servers have run, it was
+ * wiped, and is not bootstrapped again.
  */
 import { promisify } from 'node:util';
 import { surveyFolder } from '../../../actors/membership/survey.js';
@@ -41,9 +42,9 @@ export function planOfGroup(
 }
 
 /**
- * Bootstraps the missing groups, and returns a warning for each group with lost data. A group
- * without a majority does not prevent the others from starting. Rejects with a {@link CliError} on
- * failure.
+ * Bootstraps the groups that do not exist yet, and returns a warning for each group with lost data.
+ * A group that has lost its majority does not prevent the others from starting. Rejects with a
+ * {@link CliError} on failure.
  */
 export async function bootstrapGroups(
   plan: ClusterPlan,

@@ -6,14 +6,17 @@ import { CliError } from '../../cliError.js';
 import { addressText } from '../../optionValues.js';
 
 /**
- * Distance between a server's ports in consecutive groups. It leaves room for the consecutive ports
- * of the servers of `start`, of which there are at most nine.
+ * The distance between a server's Raft ports in consecutive groups. `raftchart start` runs at most
+ * nine servers on consecutive ports, so the ports of different groups do not overlap.
  */
 export const groupPortOffset = 10;
 
 const portMax = 65_535;
 
-/** Returns the port of a group. Groups are numbered from 1. */
+/**
+ * Returns a server's port in group `groupNumber`, given its `port` in the first group. Groups are
+ * numbered from 1.
+ */
 export function groupPort(port: number, groupNumber: number): number {
   return port + (groupNumber - 1) * groupPortOffset;
 }

@@ -16,8 +16,8 @@ export interface GroupOptions extends ServersOptions {
 }
 
 /**
- * Returns the group names, or `[undefined]` for an unsharded cluster. Rejects with a `CliError` if
- * no server responds.
+ * Returns the names of the groups to which the command applies, or `[undefined]` for an unsharded
+ * cluster. Rejects with a `CliError` if no server responds.
  */
 export async function selectGroups(
   options: GroupOptions,

@@ -31,9 +31,9 @@ const responseTimeoutMs = 10_000;
 const retryDelayMs = 50;
 
 /**
- * Initializes an empty folder, including the additional groups that the same processes host.
- * Returns the first group's membership. Rejects with a {@link CliError}, without changing anything,
- * if the server cannot join.
+ * Initializes the empty folder of a joining server, for the first Raft group and for every other
+ * group that the cluster's processes host. Returns the first group's membership. Rejects with a
+ * {@link CliError}, without changing anything, if the server cannot join.
  */
 export async function prepareJoin(options: JoinClusterOptions): Promise<MembersReport> {
   const { report, plan } = await fetchMembership(options);
@@ -51,7 +51,8 @@ export async function prepareJoin(options: JoinClusterOptions): Promise<MembersR
     const error = validateJoin(reports[i]!, { ...options, cluster: groupOptions.cluster });
     if (error !== undefined) throw new CliError(error);
   }
-  // Initialize the first group last, so that its presence shows that the other groups are complete.
+  // Initialize the first group last, so that its data exists only once all other groups are
+  // initialized.
   for (const { id, cluster, data } of allGroups.toReversed()) {
     await joinServer({ id, cluster, store: walStore({ disk: nodeDisk(data) }) }).catch(
       throwAsCliError,

@@ -34,8 +34,8 @@ export function validateJoin(report: MembersReport, server: JoiningServer): stri
 }
 
 /**
- * Returns the instructions for adding a waiting server to the cluster. `report` is the cluster's
- * membership, if it is known.
+ * Returns the instructions that tell the operator how to add `server` to the cluster. `report` is
+ * the cluster's membership, if it is known.
  */
 export function joinInstructions(
   report: MembersReport | undefined,

@@ -29,8 +29,8 @@ const pollIntervalMs = 200;
 const undecidedExitCode = 3;
 
 /**
- * Prints the members, and what a change in progress is waiting for. Rejects with a {@link CliError}
- * on failure.
+ * Prints the members. If a membership change is in progress, also prints what it is waiting for.
+ * Rejects with a {@link CliError} on failure.
  */
 export async function listMembers(options: MemberOptions): Promise<void> {
   const views = new Map<string | undefined, MembersView>();
@@ -78,7 +78,10 @@ function printDocument(views: ReadonlyMap<string | undefined, MembersView>): voi
   console.log(JSON.stringify({ ...documents[0]![1], ...groups }));
 }
 
-/** Changes the membership of one group. `name` prefixes the output if there are several groups. */
+/**
+ * Changes the membership of one group. If there are several groups, the printed result starts with
+ * this group's name.
+ */
 async function changeGroup(
   change: MembersChange,
   options: MemberOptions,
@@ -139,7 +142,8 @@ async function startChange(
 }
 
 /**
- * Prints the progress until the membership at log index `index` or later has no change in progress.
+ * Prints the progress of a membership change until the cluster reports a configuration that is
+ * committed, has no change in progress, and is at log index `index` or later.
  */
 async function waitUntilSettled(
   index: number,

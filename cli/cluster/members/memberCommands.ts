@@ -9,7 +9,10 @@ type Addresses = Readonly<Record<ServerId, string>>;
 
 const newServerHelp = 'id and address of a server started with "raftchart serve --join"';
 
-/** Adds the `member` subcommands. `addConnectOptions` gives each its connection options. */
+/**
+ * Adds the `member` subcommands. `addConnectOptions` is called on each subcommand to add the
+ * options for connecting to the cluster.
+ */
 export function addMemberCommands(
   raftchart: Command,
   actions: Actions,

@@ -14,7 +14,7 @@ import type { RedisReply } from '../redisClient.js';
 import { assertNoError, sendRedisCommands } from '../redisClient.js';
 
 export interface MembersView extends MembersReport {
-  /** The server that reported this view. */
+  /** The address of the server that reported this membership. */
   readonly from: Address;
   /** The replication progress of the followers; empty unless the leader reported it. */
   readonly followers: Readonly<Record<ServerId, FollowerStatus>>;
@@ -34,11 +34,12 @@ export async function fetchMembersView(options: GroupOptions): Promise<MembersVi
   throw (results.find((result) => result.status === 'rejected') as PromiseRejectedResult).reason;
 }
 
-/** Counts the followers in a view. Only the leader's view has any. */
+/** Counts the followers whose progress a report includes. Only the leader's report includes any. */
 const followerCount = ({ followers }: MembersView): number => Object.keys(followers).length;
 
 /**
- * Returns the optional group argument of a command. Servers of earlier releases do not accept one.
+ * Returns the group name as a command argument, or no argument if `group` is undefined. Servers of
+ * earlier releases do not accept a group argument.
  */
 export const groupArgs = (group: string | undefined): readonly string[] =>
   group === undefined ? [] : [group];

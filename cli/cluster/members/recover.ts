@@ -78,7 +78,7 @@ async function recoverGroup(
 }
 
 async function surveyRecoverable(folder: string): Promise<FolderSurvey> {
-  // Check the content first, because inspecting a missing folder would create it.
+  // Check for an empty or missing folder first, because `surveyFolder` would create a missing one.
   const content = await folderContent(folder);
   const survey =
     content.type === 'empty'
@@ -100,8 +100,8 @@ async function lastWrittenMs(folder: string): Promise<number> {
 }
 
 /**
- * An inspected data folder: its path, the findings (`survey`), and its last modification time in ms
- * since the Unix epoch.
+ * An inspected data folder: its path, the Raft state stored in it (`survey`), and its last
+ * modification time in ms since the Unix epoch.
  */
 export interface SurveyedFolder {
   readonly folder: string;
@@ -122,7 +122,7 @@ function surveyLines({ folder, survey, writtenMs }: SurveyedFolder): string[] {
   ];
 }
 
-/** Describes what is lost if the server continues alone. */
+/** Describes which data is lost if the surviving server becomes the only member. */
 function lossLines({ survey }: SurveyedFolder): string[] {
   const { identity, last, commitIndex } = survey;
   const id = identity.serverId;
@@ -145,7 +145,7 @@ function lossLines({ survey }: SurveyedFolder): string[] {
   ];
 }
 
-/** Lists what to check before accepting the loss. */
+/** Lists what the operator should check before repeating the command with `--accept-loss`. */
 function adviceLines({ survey }: SurveyedFolder): string[] {
   const id = survey.identity.serverId;
   return [

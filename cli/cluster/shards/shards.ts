@@ -21,7 +21,7 @@ export interface ShardsOptions extends ServersOptions {
 }
 
 const pollIntervalMs = 200;
-/** The CLI's exit code for an operation that neither succeeded nor failed. */
+/** The CLI's exit code for an operation that is not known to have succeeded or failed. */
 const undecidedExitCode = 3;
 
 /** Prints the groups and the slot moves in progress. Rejects with a {@link CliError} on failure. */
@@ -89,7 +89,9 @@ function isWithin({ first, last }: Shards, range: Shards): boolean {
 const slotsText = ({ first, last }: Shards): string =>
   first === last ? `slot ${first} is` : `slots ${first} to ${last} are`;
 
-/** Waits until plan number `plan`, or a later one, has been carried out. */
+/**
+ * Waits until the groups have carried out the shard plan with the given number, or a later plan.
+ */
 async function waitUntilSettled(
   plan: number,
   options: ShardsOptions,
@@ -123,7 +125,7 @@ async function waitUntilSettled(
 }
 
 export interface ShardsView extends ShardsReport {
-  /** The process that reported this view. */
+  /** The address of the server process that sent this report. */
   readonly from: Address;
 }
 

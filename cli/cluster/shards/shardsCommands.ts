@@ -11,7 +11,10 @@ interface RemoveOptions extends ShardsOptions {
   readonly acceptLoss?: boolean;
 }
 
-/** Adds the `shards` subcommands. `addConnectOptions` gives each its connection options. */
+/**
+ * Adds the `shards` subcommands. `addConnectOptions` is called on each subcommand to add the
+ * options for connecting to the cluster.
+ */
 export function addShardsCommands(
   raftchart: Command,
   actions: Actions,
