@@ -12,7 +12,9 @@ const host = '127.0.0.1';
 const portRange = { first: 10_000, count: 22_000 } as const;
 const attemptsMax = 1_000;
 
-/** Listens on `port` briefly. Returns the error if that fails. */
+/**
+ * Tests whether `port` is free by listening on it briefly. Returns the error if listening fails.
+ */
 export function probePort(port: number): Promise<NodeJS.ErrnoException | undefined> {
   return new Promise((resolve) => {
     const server = createServer().once('error', resolve);
@@ -27,7 +29,10 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Returns a base port, and reserves the ports at these `offsets` from it. */
+/**
+ * Finds a base port such that `base + offset` is free for every offset. Reserves those ports, and
+ * returns the base port.
+ */
 export async function freeBasePort(offsets: readonly number[]): Promise<number> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const base = portRange.first + Math.floor(Math.random() * portRange.count);

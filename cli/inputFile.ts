@@ -11,7 +11,10 @@ const chunkBytes = 1_048_576;
 /** Delay before a read from an empty non-blocking pipe is retried. */
 const pipeRetryMs = 10;
 
-/** Returns a file's name for messages. `-` is standard input. */
+/**
+ * Returns the name under which a file appears in messages. The path `-` appears as "standard
+ * input".
+ */
 export function inputName(file: string): string {
   return file === '-' ? 'standard input' : file;
 }

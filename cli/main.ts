@@ -42,7 +42,7 @@ const actions: Actions = {
   },
 };
 
-/** Reads the package version. The path is relative to dist/cli. */
+/** Reads the version from package.json, whose path is relative to the compiled file in dist/cli. */
 function version(): string {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
   return (JSON.parse(text) as { version: string }).version;

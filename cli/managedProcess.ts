@@ -18,7 +18,7 @@ export const compiledMainPath = fileURLToPath(new URL('main.js', import.meta.url
 const quotedLinesMax = 8;
 
 export interface ProcessOptions extends Pick<SpawnOptions, 'cwd' | 'env' | 'detached'> {
-  /** Default: `ignore`. */
+  /** Whether the process's standard input is a pipe or is ignored. Default: `ignore`. */
   readonly stdin?: 'ignore' | 'pipe';
   /** Appends stdout and stderr to this file instead of keeping them in memory. */
   readonly logPath?: string;
@@ -62,7 +62,7 @@ export class ManagedProcess {
       if (child.pid === undefined) this.spawnError = error;
     });
     this.ended = new Promise((resolve) => {
-      // Waits for 'close', because at 'exit' output may still be in the pipes.
+      // Wait for the 'close' event, because when 'exit' fires, output may still be in the pipes.
       child.once('close', (code, signal) => resolve((this.exitStatus = code ?? signal!)));
     });
   }
@@ -114,7 +114,7 @@ export class ManagedProcess {
     try {
       process.kill(-this.pid!, signal);
     } catch {
-      // Every process of the group has exited.
+      // The call throws if every process of the group has already exited, which is fine.
     }
   }
 

@@ -18,9 +18,11 @@ import { faultRules } from '../sim/faults/faults.js';
  * machine.
  */
 export const serversMax = 9;
-/** Maximum number of groups per process. It is low because the groups share one thread. */
+/** The maximum number of Raft groups per process. It is low because the groups share one thread. */
 export const hostedGroupsMax = 8;
-/** In `start`, a server's Raft port is its Redis port plus this offset. */
+/**
+ * In a cluster run by `raftchart start`, a server's Raft port is its Redis port plus this offset.
+ */
 export const raftPortOffset = 100;
 
 const serverIdPattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/u;
@@ -77,29 +79,35 @@ export function groupValue(text: string): string {
   return text;
 }
 
-/** Rejects an empty path, which would silently mean the current folder. */
+/**
+ * Validates a folder path. An empty path is rejected, because it would silently mean the current
+ * folder.
+ */
 export function folderValue(text: string): string {
   if (text.trim() !== '') return text;
   throw new InvalidArgumentError('Name a folder.');
 }
 
-/** Parses the first port of `start`, leaving room for the Redis and Raft ports of all servers. */
+/**
+ * Parses `--port` of `raftchart start`. Its maximum leaves room for the Redis and Raft ports of all
+ * servers.
+ */
 export function basePortValue(text: string): number {
   const portMax = 65_535 - raftPortOffset - serversMax + 1;
   return parseInteger(text, 1, portMax);
 }
 
-/** Parses the number of servers of `start`. */
+/** Parses the number of servers that `raftchart start` runs. */
 export function serverCountValue(text: string): number {
   return parseInteger(text, 1, serversMax);
 }
 
-/** Parses the number of groups of `start` and `init`. */
+/** Parses the number of Raft groups for `raftchart start` and `raftchart init`. */
 export function groupCountValue(text: string): number {
   return parseInteger(text, 1, hostedGroupsMax);
 }
 
-/** Parses the number of servers of `explore`. */
+/** Parses the number of servers in the cluster that `raftchart explore` searches. */
 export function exploredServersValue(text: string): number {
   return parseInteger(text, 1, serversExploredMax);
 }
@@ -129,7 +137,7 @@ export function boundValue(text: string): number {
   return parseInteger(text, 0, 999_999_999);
 }
 
-/** Seeds have at most nine digits. */
+/** The number of possible seeds. A seed has at most nine digits. */
 const seedCount = 1_000_000_000;
 
 /** Parses a random seed. */
@@ -142,7 +150,9 @@ export function clockSeed(nowMs = Date.now()): number {
   return nowMs % seedCount;
 }
 
-/** Redis's units: `k` is 1,000 and `kb` is 1,024. */
+/**
+ * The number of bytes in each of Redis's size units. For example, `k` is 1,000 and `kb` is 1,024.
+ */
 const sizeUnits: Readonly<Record<string, number>> = {
   '': 1,
   b: 1,

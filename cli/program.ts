@@ -47,7 +47,10 @@ const exitCodesHelp =
   'Exit codes: 0 success, 1 failure or violated invariant, 2 wrong usage or input, 3 ' +
   'undecided.';
 
-/** The Redis addresses that `start` uses by default. */
+/**
+ * The default of `--connect` and `--redis`: the Redis address of the first server that `raftchart
+ * start` runs. The next constant lists all three servers.
+ */
 const defaultAddress = '127.0.0.1:7001';
 const defaultAddresses = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
 
@@ -62,7 +65,8 @@ export function program(version: string, actions: Actions): Command {
     .helpOption('-h, --help', 'show this help')
     .addHelpText('after', `\n${exitCodesHelp}`)
     .exitOverride()
-    // Subcommands inherit these settings, so they must be set first.
+    // Subcommands inherit these output settings, so they must be set before any subcommand is
+    // added.
     .configureOutput({
       outputError: (text, write) => write(text.replace(/^error: /u, 'raftchart: ')),
     });

@@ -58,7 +58,7 @@ export interface ChartTransition {
   /** The guard as text. */
   readonly guard: string | undefined;
   readonly condition: GuardCondition | undefined;
-  /** The names of the actions, in order. */
+  /** The names of the transition's actions, in the order in which they run. */
   readonly rules: readonly string[];
   /** The ids of the target states. There are several only for regions of a parallel state. */
   readonly targets: readonly string[];
@@ -68,7 +68,8 @@ export interface ChartTransition {
    */
   readonly isInternal: boolean;
   /**
-   * True if it has no target and no actions, so it only stops ancestors from handling the event.
+   * True if the transition has no target and no actions. Its only effect is to keep ancestor states
+   * from handling the event.
    */
   readonly isForbidden: boolean;
   /** True if the transition exits and re-enters its own state to reach a target inside it. */
@@ -77,7 +78,8 @@ export interface ChartTransition {
   /** The transition's `meta`, as JSON. */
   readonly meta: string | undefined;
   /**
-   * How often it was taken, or true if taken an unknown number of times. Absent without coverage.
+   * How often the transition was taken, or true if it was taken an unknown number of times. It is
+   * absent if the chart has no coverage data.
    */
   readonly taken?: number | true;
 }
@@ -89,7 +91,7 @@ export interface ChartBeginning {
 }
 
 export interface ChartState {
-  /** Unique in the chart, for example `raft.candidate.lost`. */
+  /** The state's id, which is unique in the chart, for example `raft.candidate.lost`. */
   readonly id: string;
   /** The state's key in its parent. */
   readonly name: string;

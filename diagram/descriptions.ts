@@ -34,8 +34,8 @@ export function propertiesOf(state: ChartState): readonly StateProperty[] {
 }
 
 /**
- * Whether the root is drawn as a box around its states. It is if it has properties or transitions
- * of its own, or if it is not a compound state.
+ * Whether the root state is drawn as a box around its children. That is the case if the root has
+ * properties or transitions of its own, or if it is not a compound state.
  */
 export function hasFrame(chart: Chart): boolean {
   return chart.type !== 'compound' || propertiesOf(chart).length + chart.transitions.length > 0;
@@ -50,7 +50,10 @@ export function stateLines(state: ChartState): readonly string[] {
   ];
 }
 
-/** Formats transitions as `event [guard] / actions (notes)`, merging their events if possible. */
+/**
+ * Formats transitions as `event [guard] / actions (notes)`. Transitions that differ only in their
+ * event share one line.
+ */
 export function transitionTexts(transitions: readonly ChartTransition[]): readonly string[] {
   const eventsBySuffix = new Map<string, string[]>();
   for (const transition of transitions) {
@@ -81,7 +84,7 @@ export function notesOf({
   ];
 }
 
-/** Formats a coverage count in at most {@link takenLengthMax} characters. */
+/** Formats how often a transition was taken, in at most {@link takenLengthMax} characters. */
 export function takenText(taken: number | true): string {
   if (taken === true) return 'taken';
   if (taken === 0) return 'never';
@@ -90,7 +93,7 @@ export function takenText(taken: number | true): string {
   return `${Math.round(taken / 1e3 ** unitIndex)}${units[unitIndex]}`;
 }
 
-/** The maximum length of a formatted count. */
+/** The maximum length of the text that {@link takenText} returns. */
 export const takenLengthMax = 6;
 
 function countText(taken: number | true): string {

@@ -21,8 +21,8 @@ export interface Supervisor {
 }
 
 /**
- * Signals that arrive within this time of the first one count as duplicates. They occur because npm
- * forwards a signal that its children already received from the terminal.
+ * A signal that arrives within this time of the first one counts as a duplicate. Duplicates occur
+ * because npm forwards a signal that its children already received from the terminal.
  */
 const duplicateSignalWindowMs = 300;
 
@@ -83,7 +83,8 @@ export function ipcSupervisor(): Supervisor {
   return {
     report,
     onStopRequest(stop) {
-      // The terminal signals the whole process group, but the parent decides the shutdown order.
+      // Ignore these signals: the terminal sends them to the whole process group, but the parent
+      // process decides the order in which the servers stop.
       for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => {});
       process.on('SIGTERM', () => stop('handOver'));
       process.on('message', (command: SupervisorCommand) => {

@@ -1,4 +1,4 @@
-/** The IPC messages between `start` and its server processes. */
+/** The IPC messages between `raftchart start` and its server processes. */
 import type { Status } from '../../actors/observing/status.js';
 import type { Notice } from '../../services/kv/nodeKvServer.js';
 
@@ -20,5 +20,5 @@ export interface SupervisorCommand {
   readonly type: 'stop';
 }
 
-/** How often a server checks its log indexes and reports any that changed. */
+/** How often a server checks whether its log indexes have changed, and reports its status if so. */
 export const statusIntervalMs = 250;

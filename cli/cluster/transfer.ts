@@ -20,7 +20,8 @@ export interface TransferOptions extends ServersOptions {
 }
 
 /**
- * This is generous: a transfer takes a round trip or two, or is aborted after an election timeout.
+ * How long to wait for a new leader. The limit is generous: a transfer takes a round trip or two,
+ * or is aborted after an election timeout.
  */
 const transferTimeoutMs = 10_000;
 const pollIntervalMs = 10;

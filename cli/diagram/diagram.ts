@@ -79,7 +79,7 @@ export async function diagram(name: string, options: DiagramOptions): Promise<vo
     throwAsCliError,
   );
   if (out !== undefined) return writeOut(out, text);
-  // Ignore write errors: the reader may have closed the pipe.
+  // Ignore write errors: the program that reads the output may have closed the pipe.
   await new Promise<void>((resolve) => process.stdout.write(text, () => resolve()));
 }
 
@@ -155,7 +155,10 @@ function parseCounts(text: string, name: string): Coverage {
   }
 }
 
-/** Throws if no count names a transition of this chart. Counts for other charts are allowed. */
+/**
+ * Throws if `counts` has entries but none for a transition of this chart. It may also have entries
+ * for other charts.
+ */
 function assertCountsMatch(chart: Chart, counts: Coverage, name: string): void {
   const transitionNames = statesOf(chart).flatMap(({ transitions }) =>
     transitions.map(({ line }) => line),

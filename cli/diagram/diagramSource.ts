@@ -22,7 +22,10 @@ export interface DiagramSource {
 
 const modulePattern = /\.([cm]?[jt]s)$/iu;
 
-/** Loads a built-in chart, `FILE` or `FILE#name`. Throws a usage error for bad input. */
+/**
+ * Loads the chart that `source` names: a built-in chart, a module path (`FILE`), or one export of a
+ * module (`FILE#name`). Throws a usage error for bad input.
+ */
 export async function diagramSource(source: string): Promise<DiagramSource> {
   if (Object.hasOwn(ownCharts, source)) return ownCharts[source as OwnChartName];
   const [, file = source, name] = /^(.+?)#([^#]*)$/u.exec(source) ?? [];

@@ -1,4 +1,4 @@
-/** Connects to a job cluster from command-line options. */
+/** Connects to a cluster that coordinates MapReduce jobs, using the command-line options. */
 import {
   connectTo,
   type Entrance,
@@ -9,7 +9,10 @@ import { readTokenFile, tlsPathsOf } from '../cluster/securityOptions.js';
 import { addressText } from '../optionValues.js';
 import type { JobClusterOptions } from './mapReduceOptions.js';
 
-/** Converts the options to connection options. Throws a `CliError` if the token is unreadable. */
+/**
+ * Converts command-line options to the options of `connectTo`. Throws a `CliError` if the token
+ * file is unreadable.
+ */
 export function connectionOptionsOf(options: JobClusterOptions): Entrance {
   return {
     servers: options.cluster.map(addressText),

@@ -158,7 +158,9 @@ function addAppOptions(command: Command): Command {
     .option('--set <name=value>', 'parameter of the app; may be repeated', parameterValue, {});
 }
 
-/** Parses one `--set` option and adds it to the earlier ones. */
+/**
+ * Parses one `--set name=value` option, and returns the previous parameters with this one added.
+ */
 function parameterValue(text: string, previous: Parameters): Parameters {
   const [name = '', value] = text.split(/=(.*)/su);
   if (name === '' || value === undefined) {

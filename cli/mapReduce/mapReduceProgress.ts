@@ -34,8 +34,8 @@ function rateText(bytes: number, seconds: number): string {
 }
 
 /**
- * Describes a skipped part of the input. The reason comes from user code, so it is reduced to one
- * line.
+ * Describes a part of the input that the job skipped. The reason for skipping comes from user code
+ * and may span several lines, so it is reduced to one.
  */
 export function skippedLine({ name, from, to, reason }: LeftOut): string {
   return `skipped: ${formatLocation({ name, from, to })}: ${oneLine(reason)}`;
@@ -65,7 +65,10 @@ function stageLine({ stage, waiting, running, done }: StageProgress): string {
   return `${stage.padEnd(8)} [${bar}] ${counts}`;
 }
 
-/** Estimates the time left, assuming that all tasks take equally long. Empty after the job ends. */
+/**
+ * Estimates the time left, assuming that all tasks take equally long. Returns an empty list once
+ * the job has ended.
+ */
 function timeLeft({ state, stages, elapsedMs }: JobProgress): string[] {
   if (state === 'done' || state === 'failed' || state === 'cancelled') return [];
   const done = stages.reduce((sum, stage) => sum + stage.done, 0);
@@ -102,7 +105,7 @@ export function noWorkerLine(
 /** Displays a job's progress. */
 export interface ProgressDisplay {
   show(progress: JobProgress): void;
-  /** Prints a permanent line. */
+  /** Prints a line that stays visible when the display is redrawn. */
   print(line: string): void;
   /** Stops redrawing. Later lines are printed below the display. Idempotent. */
   close(): void;

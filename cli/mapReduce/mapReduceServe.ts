@@ -47,7 +47,8 @@ export async function mapReduceServe(options: MapReduceServeOptions): Promise<vo
 }
 
 /**
- * Creates the transport. It reads the TLS files, and reports errors in them, only when it opens.
+ * Creates the server's TCP transport. The transport does not read its TLS files until it opens, so
+ * errors in those files are reported only then.
  */
 function transportOf(options: MapReduceServeOptions) {
   const { listen } = options;

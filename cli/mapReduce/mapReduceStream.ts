@@ -25,7 +25,8 @@ export async function mapReduceStream(
   { app: name, set, separator, encoding }: StreamOptions,
 ): Promise<void> {
   const { stdout } = process;
-  // Redirect the app's own output, which would otherwise mix with the result.
+  // Redirect whatever the app itself prints to stderr, so that it does not mix with the result on
+  // stdout.
   Object.defineProperty(process, 'stdout', { value: process.stderr });
   const isBuiltIn = (builtInApps as readonly string[]).includes(name);
   const app = await loadApp(isBuiltIn ? name : resolve(name), set).catch((error: unknown) => {
@@ -37,7 +38,8 @@ export async function mapReduceStream(
       ? streamMap(app, process.stdin, stdout, encoding)
       : streamReduce(app, readPairs(pipeSource), stdout, separator);
   await done.catch((error: unknown) => {
-    // The reader closed the pipe. Node ignores SIGPIPE, so imitate its exit code.
+    // EPIPE means that the next program in the pipeline has closed the pipe. Node ignores SIGPIPE,
+    // so exit with the code that this signal would have caused.
     if ((error as NodeJS.ErrnoException).code === 'EPIPE') process.exit(brokenPipeExitCode);
     // An app's exception is a user error, not a bug in this program.
     throwAsCliError(addErrorLocation(error));

@@ -18,7 +18,7 @@ export function verdictCode(broken: readonly string[]): number {
   return broken.every((law) => law === undecidedLaw) ? verdictCodes.undecided : verdictCodes.broken;
 }
 
-/** The JSON result of a campaign; `docs/formats.md` describes it. */
+/** The JSON result of a campaign (a batch of simulated runs). `docs/formats.md` describes it. */
 export interface CampaignResult extends Omit<Campaign, 'failures'> {
   readonly scope: CampaignScope;
   readonly wallMs: number;
@@ -129,8 +129,8 @@ function faultTable(faults: Readonly<Record<string, FaultCount>>): string[] {
 }
 
 /**
- * Formats a table of how often each tracked situation occurred. Those that the campaign missed are
- * listed separately.
+ * Formats a table of how often each situation that the simulator tracks for coverage occurred.
+ * Situations that never occurred are left out, because they are listed separately.
  */
 function coverageTable({ sometimes, missed }: Campaign): string[] {
   const seen = Object.entries(sometimes).filter(([name]) => !missed.includes(name));
@@ -170,7 +170,10 @@ export function transitionLines({ taken, total, untaken }: Campaign['transitions
   ];
 }
 
-/** Groups `leader: Ask line 1` and `leader: Ask line 3` into `  leader: Ask 1 3`. */
+/**
+ * Formats transition names as one line per chart. For example, `leader: Ask line 1` and `leader:
+ * Ask line 3` become `  leader: Ask 1 3`.
+ */
 function groupByChart(lines: readonly string[]): string[] {
   const charts = new Map<string, Map<string, string[]>>();
   for (const line of lines) {

@@ -1,7 +1,7 @@
 /**
- * The options that define a campaign (a batch of simulated runs). Each shard's result records them,
- * so that `merge` can reject results of different campaigns. The options also decide whether full
- * coverage is required.
+ * The options that define a campaign (a batch of simulated runs). A campaign can be split into
+ * parts, called shards. Each shard's result records these options, so that `raftchart merge` can
+ * reject results of different campaigns. The options also decide whether full coverage is required.
  */
 
 import { manyRuns } from '../../properties/laws/required.js';
@@ -21,10 +21,13 @@ export interface CampaignScope {
   /** The total number of runs over all shards. */
   readonly runs: number;
   readonly shard: CampaignShard;
-  /** Cluster sizes and fault kinds, if restricted. */
+  /**
+   * The cluster sizes to which the campaign is restricted, if any. `faults` likewise restricts the
+   * kinds of faults.
+   */
   readonly servers?: readonly number[];
   readonly faults?: readonly FaultKind[];
-  /** The digest of the schedule, if all runs used the same one. */
+  /** The hash of the schedule, if all runs used the same schedule. */
   readonly schedule?: string;
 }
 

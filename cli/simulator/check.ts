@@ -74,8 +74,8 @@ export interface CheckOptions {
 const historyBytesMax = 256 * 1_024 * 1_024;
 
 /**
- * Limits two lists in the report of a violation: the operations from the longest valid order, and
- * the operations that cannot follow that order.
+ * The maximum length of two lists in the report of a violation: the last operations of the longest
+ * valid order, and the operations that cannot follow that order.
  */
 const operationsShownMax = 5;
 const lineLengthMax = 200;

@@ -63,7 +63,10 @@ function formatCount(count: number): string {
 /** The initial state and the limits of the search; see {@link Bounds}. */
 export interface ExploreOptions extends Partial<Omit<Bounds, 'milliseconds'>> {
   readonly servers: number;
-  /** A file of actions to take first, one per line, in the format of a trace. */
+  /**
+   * The path of a file with the actions to take before the search starts, one per line, as a trace
+   * prints them.
+   */
   readonly prefix?: string;
   /** Whether a write becomes durable only in a separate, later action of the search. */
   readonly slowDisk?: boolean;

@@ -1,4 +1,7 @@
-/** `raftchart merge`: combines the results of the shards of one campaign. */
+/**
+ * `raftchart merge`: combines the results of the parts (shards) into which a batch of simulated
+ * runs was split.
+ */
 import process from 'node:process';
 import { clearest, merged } from '../../properties/search/campaign.js';
 import { parseJson } from '../../sim/format/parseJson.js';
@@ -42,7 +45,8 @@ export async function merge(files: readonly string[], { json }: MergeOptions): P
 }
 
 /**
- * Returns the whole campaign's scope. Throws a `CliError` unless each shard occurs exactly once.
+ * Returns the options of the whole campaign, given the results of its shards. Throws a `CliError`
+ * unless the results have the same options and include each shard exactly once.
  */
 function combinedScope(files: readonly string[], shards: readonly CampaignResult[]): CampaignScope {
   const [first] = shards;

@@ -59,7 +59,8 @@ export interface PageFilesOptions {
 }
 
 /**
- * Runs a case and writes the requested files. `command` is the replay command that the page shows.
+ * Simulates `testCase`, and writes the HTML page and the SVG diagram that the options ask for.
+ * `command` is the replay command that the page shows.
  * @throws CliError if a file cannot be written, or `futures` is set without `html`
  */
 export async function writePageFiles(

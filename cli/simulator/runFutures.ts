@@ -14,8 +14,8 @@ const forkPoints = 60;
 const progressIntervalMs = 10_000;
 
 /**
- * Runs forks from 60 points in time. Returns undefined if it is stopped early, because partial
- * results would mislead.
+ * Simulates `forkCount` alternative continuations of a run from each of 60 points in time. Returns
+ * undefined if it is stopped early, because partial results would mislead.
  */
 export async function runFutures(
   { schedule, seed, run }: Film,

@@ -55,7 +55,10 @@ export interface SimulateOptions {
   readonly futures: number;
 }
 
-/** How often to yield to the event loop, and to print progress if there is no terminal, in ms. */
+/**
+ * How often the simulation yields to the event loop, in ms. The next constant is how often it
+ * prints progress if there is no terminal.
+ */
 const yieldIntervalMs = 250;
 const progressIntervalMs = 10_000;
 

@@ -1,6 +1,6 @@
 /** Draws lines on a terminal, and redraws them in place. */
 
-/** The subset of `process.stdout` that is needed. */
+/** The members of `process.stdout` that the terminal displays use. */
 export interface TerminalOutput {
   readonly isTTY?: boolean;
   readonly columns?: number;

@@ -15,7 +15,7 @@ export class StopSignals {
     for (const name of signalNames) process.on(name, this.#onSignal);
   }
 
-  /** Aborts on the first signal. */
+  /** An AbortSignal that aborts when the process receives its first termination signal. */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }

@@ -1,4 +1,7 @@
-/** Draws a chart next to its source code. Each name has the same colour in both. */
+/**
+ * Draws a chart next to its source code. The name of a state, event, guard or action has the same
+ * colour in the source as in the picture.
+ */
 
 import { maxOf } from '../../machines/arrays.js';
 import { type Chart, statesOf } from '../chart.js';

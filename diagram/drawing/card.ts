@@ -24,18 +24,24 @@ const plainFontSize = 10.5;
 const plainPadding = 11;
 const widthMin = 96;
 const cellLengthMax = 40;
-/** The width of the coverage column. */
+/** The width of the table column that shows how often each transition was taken. */
 const takenWidth = charactersWidth(takenLengthMax, textFontSize);
 
 /** One transition in the table. */
 interface Row {
-  /** The coverage count, event, guard, actions and target. A cell may wrap over several lines. */
+  /**
+   * The five cells of the row: coverage count, event, guard, actions and target. A cell may wrap
+   * over several lines.
+   */
   readonly cells: readonly (readonly TextLine[])[];
   readonly isFirstOfEvent: boolean;
   readonly isNeverTaken: boolean;
 }
 
-/** Returns the full card of a state. `nameOf` maps a state id to its name. */
+/**
+ * Lays out the content of a state's box: its name, properties and transition table. `nameOf` maps a
+ * state id to its name.
+ */
 export function cardOf(state: ChartState, nameOf: (id: string) => string): Card {
   const kind: TextLine = state.type === 'parallel' ? [{ text: 'parallel', tone: 'hint' }] : [];
   const name: TextLine = [{ text: state.name, tone: 'name' }, ...kind];
@@ -64,7 +70,10 @@ export function cardOf(state: ChartState, nameOf: (id: string) => string): Card 
   return { width, height, texts: all, rulers: [...rulers, ...bottomRuler], neverTaken };
 }
 
-/** Places the rows from `top` down, with a line above each event and padding at the end. */
+/**
+ * Places the table rows from the y offset `top` down, with a horizontal line above each event's
+ * rows and padding after the last row.
+ */
 function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
   const texts: PlacedLine[] = [];
   const rulers: number[] = [];
@@ -88,7 +97,10 @@ function tableOf(rows: readonly Row[], starts: readonly number[], top: number) {
   return { texts, rulers, neverTaken, end: rows.length > 0 ? y + groupGap : y };
 }
 
-/** Returns a card with only the name and the entry actions, centred, at least `width` wide. */
+/**
+ * Lays out a state's box with only its name and entry actions, both centred. The box is at least
+ * `width` wide.
+ */
 export function plainCardOf({ name, entry }: ChartState, width = 0): Card {
   const nameLine: TextLine = [{ text: name, tone: 'name' }];
   const rules = entry.flatMap((text) => wrap([{ text, tone: 'rule' }], cellLengthMax));

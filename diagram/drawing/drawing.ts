@@ -27,7 +27,7 @@ export interface Card {
   readonly width: number;
   readonly height: number;
   readonly texts: readonly PlacedLine[];
-  /** The y offsets of the horizontal rules. */
+  /** The y offsets of the horizontal separator lines. */
   readonly rulers: readonly number[];
   /** The top and height of each table row whose transition was never taken. */
   readonly neverTaken: readonly (readonly [top: number, height: number])[];
@@ -46,7 +46,7 @@ export interface PlacedState {
   readonly card: Card;
 }
 
-/** An arrow between two states, or from the initial dot of a compound state. */
+/** An arrow between two states, or from the dot that marks a compound state's initial child. */
 export interface PlacedEdge {
   /** The ids of the source and target states. An initial dot has an id of its own. */
   readonly from: string;
@@ -67,14 +67,17 @@ export interface PlacedEdge {
 export interface Drawing {
   readonly width: number;
   readonly height: number;
-  /** Parents come before their children. */
+  /** The positioned states, with parents before their children. */
   readonly states: readonly PlacedState[];
-  /** The centres of the initial dots. */
+  /** The centres of the dots that mark initial states. */
   readonly dots: readonly Point[];
   readonly edges: readonly PlacedEdge[];
 }
 
-/** The font sizes, and the height of one line in a table or label. */
+/**
+ * The font size of state names. The next two constants are the font size of other text, and the
+ * height of one line in a table or label.
+ */
 export const nameFontSize = 16;
 export const textFontSize = 11.5;
 export const lineHeight = 17;

@@ -13,7 +13,10 @@ export interface Edge {
   readonly transitions: readonly ChartTransition[];
 }
 
-/** The most events that a label names for one guard. Beyond that it shows their count. */
+/**
+ * The maximum number of events with the same guard that an edge label lists by name. If there are
+ * more, the label shows only their count.
+ */
 export const eventsNamedMax = 2;
 
 /** Returns one edge per pair of source and target state, in source order. */
@@ -50,7 +53,8 @@ export function outerEdgesOf(chart: Chart): readonly Edge[] {
  */
 export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edge> {
   const main = new Map<string, Edge>();
-  // Parents come first, so an edge out of a state takes precedence over edges within it.
+  // Parents are visited before their children, so an edge that leaves a parent takes precedence
+  // over edges between its children.
   for (const { states } of statesOf(chart)) {
     for (const [i, next] of states.slice(1).entries()) {
       const state = states[i]!;
@@ -65,7 +69,7 @@ export function mainEdges(chart: Chart, edges: readonly Edge[]): ReadonlySet<Edg
   return new Set(main.values());
 }
 
-/** Returns the ids of each history state and its default target. */
+/** Returns a pair of state ids for each history state: its own, and that of its default target. */
 export function historyDefaults(chart: Chart): readonly (readonly [from: string, to: string])[] {
   return statesOf(chart)
     .filter(({ type }) => type === 'history')

@@ -25,8 +25,9 @@ const dotSize = 10;
 const startPrefix = 'start of ';
 const margin = 14;
 /**
- * Added to the position of a state that is not on the main path, so that it sorts after those that
- * are. It is larger than any chart's number of states.
+ * An offset that makes a state sort after its siblings on the main path (the emphasized edges from
+ * each state to its next sibling). It is added to the state's position, and is larger than any
+ * chart's number of states.
  */
 const offPathOffset = 1e6;
 
@@ -55,7 +56,10 @@ const compactOptions = {
   'elk.layered.nodePlacement.strategy': 'NETWORK_SIMPLEX',
 };
 
-/** An edge to lay out, with its label. `from` may be an initial dot. */
+/**
+ * An edge to lay out, with its label. `from` is the id of a state, or of a dot that marks an
+ * initial state.
+ */
 interface EdgeToPlace {
   readonly from: string;
   readonly to: string;
@@ -126,7 +130,10 @@ function layoutInputOf(chart: Chart, hasTables = true): LayoutInput {
   };
 }
 
-/** Orders siblings from the left: states on the main path first, otherwise in source order. */
+/**
+ * Returns the ELK options that order a state's children from the left. Children on the main path
+ * (the emphasized edges) come first, and the order is otherwise that of the source.
+ */
 function siblingOptionsOf(state: ChartState, edges: readonly EdgeToPlace[]) {
   const regions = regionsOf(state);
   return state.states.map((child, index) => {
@@ -203,7 +210,7 @@ function childrenOf(state: ChartState, input: LayoutInput): ElkNode[] {
 
 /**
  * For an edge from a state to one of its descendants, moves the start of the route from the top of
- * the state to the bottom of its card.
+ * the state's box to just below its name and transition table.
  */
 function belowCard(route: readonly Point[], from: Box, card: Card | undefined): readonly Point[] {
   const [start, next, ...rest] = route;
@@ -252,7 +259,10 @@ function edgesToPlace(
   return [...statesOf(chart).flatMap(initialEdgesOf), ...edges];
 }
 
-/** Returns the edges from a state's initial dot, or from a history state to its default. */
+/**
+ * Returns the edges from the dot that marks a state's initial child, or from a history state to its
+ * default target.
+ */
 function initialEdgesOf(state: ChartState): readonly EdgeToPlace[] {
   const { id, initial, type } = state;
   if (initial === undefined) return [];
@@ -273,7 +283,10 @@ function elkEdgeOf({ from, to, lines, isMain: main }: EdgeToPlace, index: number
   return { id: String(index), sources: [from], targets: [to], labels, ...straight };
 }
 
-/** A sideways segment up to this length counts as a kink, which `straightenRoute` removes. */
+/**
+ * The maximum length of a kink: a short sideways segment of a route, which `straightenRoute`
+ * removes.
+ */
 const kinkMax = 16;
 /** The minimum distance between the end of an edge and a corner of its state. */
 const cornerClearance = 10;
@@ -286,8 +299,8 @@ interface RouteContext {
 }
 
 /**
- * Removes a kink at either end of a route. ELK often puts a port a few pixels beside the line that
- * leads to it, and a straight line reads better.
+ * Removes a short sideways segment at either end of a route. ELK often attaches an edge to its
+ * state a few pixels beside the line that leads there, and a straight line reads better.
  */
 export function straightenRoute(
   route: readonly Point[],

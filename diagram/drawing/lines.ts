@@ -19,7 +19,10 @@ export type TextLine = readonly TextSpan[];
 
 /** The character width of the widest common monospace font, relative to the font size. */
 const characterWidth = 0.62;
-/** The average and the maximum character width of the bold proportional font for state names. */
+/**
+ * The average character width of the bold proportional font for state names, relative to the font
+ * size. The next constant is that font's maximum character width.
+ */
 const nameCharacterWidth = 0.68;
 const wideCharacterWidth = 1.1;
 

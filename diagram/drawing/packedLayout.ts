@@ -61,13 +61,13 @@ function tenths(pixels: number): number {
   return Math.round(pixels * 10);
 }
 
-/** Returns the hash of a graph, under which its layout is stored. */
+/** Returns a hash of the graph, which is the key under which the graph's layout is stored. */
 export function layoutKey(graph: ElkNode): string {
   const text = JSON.stringify(graph);
   return `graph${checksum(text, 0x811c9dc5)}${checksum(text, 0x1000193)}`;
 }
 
-/** FNV-1a of the text's UTF-16 code units, as eight hexadecimal digits. */
+/** Returns the FNV-1a hash of the text's UTF-16 code units, as eight hexadecimal digits. */
 function checksum(text: string, seed: number): string {
   let sum = seed;
   for (let i = 0; i < text.length; i++) sum = Math.imul(sum ^ text.charCodeAt(i), 0x1000193);
