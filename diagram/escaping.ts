@@ -2,8 +2,9 @@
 import { type Chart, statesOf } from './chart.js';
 
 /**
- * Maps each state id to a unique identifier: characters that match `invalid` become underscores,
- * and `reserved` words are avoided in any letter case.
+ * Maps each state id to a unique identifier. Characters that match `invalid` become underscores. An
+ * identifier that is taken, or equals a `reserved` word in any letter case, gets underscores
+ * appended.
  */
 export function safeIdentifiers(
   chart: Chart,

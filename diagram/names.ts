@@ -109,7 +109,9 @@ export function formatValue(value: unknown): string {
 /** The placeholder for an anonymous inline guard, action or actor. */
 const unnamed = '(unnamed)';
 
-/** Formats each built-in XState action as a list of words. */
+/**
+ * For each type of built-in XState action, a function that formats the action as a list of words.
+ */
 const builtinFormatters: Readonly<Record<string, (action: BuiltInFunction) => readonly string[]>> =
   {
     [builtInActionTypes.assign]: ({ assignment }) => [assignName(assignment)],
@@ -191,7 +193,7 @@ export function parseCancel(name: string): string | undefined {
   return id === computedPlaceholder ? undefined : id;
 }
 
-/** Formats a delay in ms or by its name. */
+/** Formats a delay: a number as `100 ms`, and a named delay as its name. */
 function delayText(delay: unknown): string {
   if (typeof delay === 'number') return `${delay} ms`;
   return typeof delay === 'string' ? delay : computedPlaceholder;
@@ -264,7 +266,7 @@ export function invocationOf(
   index: number,
 ): Invocation {
   const logic = isInline(src) ? unnamed : String(src);
-  // XState generates an id from the position if none is given.
+  // If the source gives an invocation no id, XState generates one from its position in the state.
   const hasId = id !== defaultInvokeId(stateId, index);
   const name = hasId && id !== logic ? `${logic} as ${id}` : logic;
   return { name: [name, ...formatInput(input)].join(' '), actor: hasId ? id : logic, id };

@@ -33,7 +33,10 @@ function findState(chart: Chart, name: string): ChartState {
   throw new RangeError(`there is no state ${name} in ${chart.id}; ${suggestName(name, ids)}`);
 }
 
-/** Returns the end of an error message: the nearest name, or else the list of all names. */
+/**
+ * Returns a hint for an error message about an unknown name. It suggests the most similar of
+ * `names`, or lists them all if none is similar.
+ */
 export function suggestName(name: string, names: readonly string[]): string {
   const lastSegments = names.map((candidate) => candidate.slice(candidate.lastIndexOf('.') + 1));
   const nearest = nearestName(name, names) ?? nearestName(name, lastSegments);

@@ -1,10 +1,16 @@
 /** Annotates a chart with transition coverage, which every format then shows. */
 import type { Chart, ChartState, ChartTransition } from './chart.js';
 
-/** Counts by transition name, as in `leader: persisted line 1`. A missing name means 0. */
+/**
+ * How often each transition was taken, keyed by a name such as `leader: persisted line 1`. A
+ * transition that is not listed was never taken.
+ */
 export type Coverage = Readonly<Record<string, number>>;
 
-/** Returns the chart with a count on each transition. Counts for other transitions are ignored. */
+/**
+ * Returns the chart with a count on each transition. Counts for transitions that are not in the
+ * chart are ignored.
+ */
 export function withCoverage(chart: Chart, counts: Coverage): Chart {
   return withTaken(chart, ({ line }) => (Object.hasOwn(counts, line) ? counts[line]! : 0));
 }

@@ -1,4 +1,7 @@
-/** `raftchart/machines`: the Raft protocol as XState statecharts, and a stepper that runs them. */
+/**
+ * `raftchart/machines`: the Raft protocol as XState statecharts, and `createStepper`, which runs a
+ * server's statechart one event at a time.
+ */
 export { changeMachine, changeState } from '../machines/change.js';
 export { clientMachine } from '../machines/client/client.js';
 export * from '../machines/configuration.js';

@@ -2,10 +2,10 @@
  * `raftchart/recipes`: common coordination primitives, each a replicated machine with a client.
  *
  * A recipe is an ordinary machine. Pass it to `replicate` under any name, next to your own: `const
- * machines = replicate({ lock, cron, mine })`. Each key is then a separate lock, job or queue. The
- * client is a function of that instance, and works on a server, a cluster or a remote client:
- * `await acquire(machines.actor(connection, 'lock', 'printer'))`. The instance is also actor logic,
- * so `createActor` can watch it.
+ * machines = replicate({ lock, cron, mine })`. Each key then names a separate instance: one lock,
+ * job or queue. A recipe's client functions take such an instance, whose connection may be a
+ * server, a cluster or a remote client: `await acquire(machines.actor(connection, 'lock',
+ * 'printer'))`. The instance is also XState actor logic, so `createActor` can watch it.
  */
 export {
   type AcquireOptions,

@@ -16,7 +16,10 @@ import {
 } from './configuration.js';
 import type { ServerId } from './entry.js';
 
-/** The feature level that adds membership changes. All servers need it before the first change. */
+/**
+ * The feature level (protocol version) that introduces membership changes. All servers must support
+ * it before the first change.
+ */
 export const membersLevel = 3;
 
 /** Returns the phase of the membership change that a configuration describes. */
@@ -25,7 +28,7 @@ export function changeState(config: Configuration): 'settled' | 'learning' | 'jo
   return config.wanted.length > 0 ? 'learning' : 'settled';
 }
 
-/** Returns the ids of the voters; in a joint configuration, those of the new half. */
+/** Returns the ids of the voters. For a joint configuration, returns only the new voters. */
 export function votersOf(config: Configuration): readonly ServerId[] {
   return config.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
 }
@@ -72,7 +75,10 @@ export function joint(config: Configuration): Configuration {
   return nextConfiguration(config, members, voters);
 }
 
-/** Returns the final configuration of a change. The ids of removed servers are retired. */
+/**
+ * Returns the final configuration of a change. The ids of removed servers are recorded in
+ * `retired`, so that they are never reused.
+ */
 export function settled(config: Configuration): Configuration {
   return nextConfiguration(config, config.members, [], { wanted: [] });
 }
@@ -93,7 +99,8 @@ export function singleServerConfiguration(
 }
 
 /**
- * Builds the successor of `config`. Ids in neither the new nor the outgoing members are retired.
+ * Builds the configuration that follows `config`. Servers of `config` that are in neither `members`
+ * nor `outgoing` are added to `retired`.
  */
 function nextConfiguration(
   config: Configuration,
@@ -160,7 +167,7 @@ const changeSetup = setup({
   },
 });
 
-/** A membership change as a statechart over the functions above. */
+/** A membership change as a statechart. Its actions call `changeTo`, `joint` and `settled`. */
 export const changeMachine = changeSetup.createMachine({
   id: 'change',
   initial: 'settled',

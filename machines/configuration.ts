@@ -28,7 +28,10 @@ export interface ChangeRecord {
    * acknowledgements cannot be attributed to a new one.
    */
   readonly retired: readonly ServerId[];
-  /** The feature level that every member must support; 1 until the first change. */
+  /**
+   * The feature level (protocol version) that every member must support. It is 1 until the first
+   * membership change.
+   */
   readonly level: number;
   /**
    * The bootstrap fingerprint, which identifies the initial members. It is stored for joining
@@ -70,7 +73,10 @@ export function serversOf(config: Configuration): readonly ServerId[] {
   return [...new Set([...config.members, ...config.outgoing].map((member) => member.id))];
 }
 
-/** The serialized fields of a configuration. Its index comes from the entry. */
+/**
+ * The fields of a configuration that are serialized. The index is not among them, because the log
+ * entry supplies it.
+ */
 export type ConfigurationContent = Pick<Configuration, 'members' | 'outgoing'> &
   Partial<ChangeRecord>;
 
@@ -85,7 +91,10 @@ export function encodeConfiguration(config: ConfigurationContent): Uint8Array {
   return new TextEncoder().encode(JSON.stringify({ members, outgoing, ...changes }));
 }
 
-/** The reverse of {@link encodeConfiguration}, for the entry at `index`. */
+/**
+ * Decodes what {@link encodeConfiguration} wrote. `index` is the index of the log entry that holds
+ * `bytes`.
+ */
 export function decodeConfiguration(index: number, bytes: Uint8Array): Configuration {
   const content = JSON.parse(new TextDecoder().decode(bytes)) as ConfigurationContent;
   const { members, outgoing, wanted, retired, level, founding } = { ...noChanges, ...content };

@@ -1,4 +1,7 @@
-/** The server's context (Figure 2's state plus the extensions) and its input events. */
+/**
+ * The context of the server statechart, and its input events. The context holds the state from
+ * Figure 2 of the Raft paper, and the state of the protocol extensions.
+ */
 
 import {
   type Configuration,
@@ -27,19 +30,24 @@ export type DiskCondition =
   | 'ok'
   /** A write has been in progress for longer than an election timeout. */
   | 'stalled'
-  /** The disk has space only for term and vote. */
+  /** The disk is full, except for the space needed to save the term and vote. */
   | 'full';
 
 /**
- * Recently measured latencies, in ms, from which election timeouts are scaled. A negligible latency
- * is 0.
+ * Recently measured latencies, in ms, which are used to scale the election timeouts. A negligible
+ * latency is recorded as 0.
  */
 export interface Pace {
   /** Time from issuing a write until it is durable. */
   readonly syncMs: number;
-  /** Event-loop lag of this process, used as an estimate for its peers too. */
+  /**
+   * The event-loop lag of this process. It also serves as an estimate of the other servers' lag.
+   */
   readonly pauseMs: number;
-  /** How long CPU contention like that on this host may stall a busy process. */
+  /**
+   * How long a busy process may stall for lack of CPU time, estimated from the CPU contention on
+   * this host.
+   */
   readonly crowdMs: number;
   /** Time from the start of a pre-vote until a quorum granted it. */
   readonly roundTripMs: number;
@@ -69,26 +77,41 @@ export interface ServerContext {
   /** The latest configuration in the log, committed or not (§6). */
   readonly configuration: Configuration;
   readonly leaderId: ServerId | undefined;
-  /** Time (ms, monotonic clock) and term of the last message from the leader. */
+  /**
+   * When the last message from the leader arrived, in ms on the monotonic clock.
+   * `leaderContactTerm` is that message's term.
+   */
   readonly leaderContactMs: number;
   readonly leaderContactTerm: number;
 
-  /** Numbers of the latest write, and of the latest write that changed term or vote. */
+  /**
+   * The sequence number of the latest disk write. `voteNumber` is that of the latest write that
+   * changed the term or vote.
+   */
   readonly writeNumber: number;
   readonly voteNumber: number;
   /** The highest index up to which the current log is durable on the local disk. */
   readonly savedIndex: number;
-  /** The first write that may advance `savedIndex`; earlier writes predate a truncation. */
+  /**
+   * The sequence number of the first disk write that may advance `savedIndex`. Earlier writes were
+   * issued before the log was last truncated.
+   */
   readonly savedSince: number;
 
   /** The servers that granted or rejected their vote in this election or pre-vote. */
   readonly votesGranted: readonly ServerId[];
   readonly votesRefused: readonly ServerId[];
-  /** Elections started since the last contact with a leader or vote for another server. */
+  /**
+   * The number of elections that this server has started since it last heard from a leader or voted
+   * for another server.
+   */
   readonly campaigns: number;
   /** When the pre-vote phase began, in ms on the monotonic clock; undefined outside it. */
   readonly askingSinceMs: number | undefined;
-  /** Whether the server has deferred to a pre-candidate since its last leader or campaign. */
+  /**
+   * Whether the server has deferred to another pre-candidate since it last heard from a leader or
+   * campaigned.
+   */
   readonly hasYielded: boolean;
 
   readonly leadership: Leadership | undefined;
@@ -128,14 +151,20 @@ export type ServerEvent =
       readonly lastIndex: number;
       readonly atMs: number;
     }
-  /** Proposals to append (raft.tla ClientRequest). `wallMs` becomes their timestamp. */
+  /**
+   * Asks the leader to append proposals to its log (raft.tla ClientRequest). `wallMs` becomes their
+   * timestamp.
+   */
   | {
       readonly type: 'ClientRequest';
       readonly proposals: readonly ProposedEntry[];
       readonly wallMs: number;
       readonly atMs: number;
     }
-  /** Requests a read index for the reads that the actor identifies by `batch`. */
+  /**
+   * Requests a read index for a batch of reads. `batch` is the id that the server's actor gave that
+   * batch.
+   */
   | { readonly type: 'ReadRequest'; readonly batch: number; readonly atMs: number }
   /** Transfers leadership to `to`, or to the most up-to-date voter if `to` is undefined. */
   | {
@@ -144,8 +173,9 @@ export type ServerEvent =
       readonly atMs: number;
     }
   /**
-   * Starts a change to the voters `wanted` (§6). `known` describes all old and new servers. If
-   * `ifIndex` is set, the change is rejected unless the latest configuration has that index.
+   * Starts a membership change whose target voters are `wanted` (§6). `known` describes all old and
+   * new servers. If `ifIndex` is set, the change is rejected unless the latest configuration has
+   * that index.
    */
   | {
       readonly type: 'ChangeMembers';
@@ -168,8 +198,9 @@ export type ServerEvent =
   /** A received snapshot is complete and stored. */
   | { readonly type: 'snapshotStored'; readonly snapshot: Snapshot; readonly atMs: number }
   /**
-   * Receiving a snapshot failed: the disk is full or the data is corrupt. With `to`: the snapshot
-   * being sent to that follower cannot be read, and a newer one exists.
+   * A snapshot transfer failed. Without `to`, this server was receiving it, and its disk is full or
+   * the data is corrupt. With `to`, the snapshot being sent to that follower cannot be read, and a
+   * newer one exists.
    */
   | {
       readonly type: 'snapshotFailed';
@@ -199,7 +230,10 @@ export interface RuleResult {
   readonly effects: readonly Effect[];
 }
 
-/** Restart (raft.tla): term, vote and log survive; all other state is reset. */
+/**
+ * Builds the context of a starting server (raft.tla Restart). Term, vote and log survive a restart;
+ * all other state is reset.
+ */
 export function initialContext({ input }: { input: ServerInput }): ServerContext {
   const log = Log.empty(input.base).append(input.entries);
   return {
@@ -211,7 +245,8 @@ export function initialContext({ input }: { input: ServerInput }): ServerContext
     commitIndex: input.snapshot.base.index,
     configuration: latestConfiguration(log, input.snapshot),
     leaderId: undefined,
-    // A leader's lease may rely on this server not voting, even across a restart.
+    // With lease reads, act as if the leader had just been heard. Its lease may rely on this server
+    // not voting, even across a restart.
     leaderContactMs: input.settings.leaseReads ? input.nowMs : Number.NEGATIVE_INFINITY,
     leaderContactTerm: 0,
     writeNumber: 0,

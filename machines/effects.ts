@@ -9,7 +9,10 @@ import type { InstallSnapshotRequest, Message } from './messages.js';
 /** The two timers of a server. */
 export type TimerName = 'election' | 'heartbeat';
 
-/** Sends `message` to `to` once write number `awaits` is durable (0: immediately). */
+/**
+ * Sends `message` to the server `to`, once the disk write whose sequence number is `awaits` is
+ * durable. If `awaits` is 0, it is sent immediately.
+ */
 export interface Send {
   readonly type: 'send';
   readonly to: ServerId;
@@ -73,8 +76,8 @@ export interface SendChunk {
 }
 
 /**
- * Writes a chunk of an incoming snapshot; offset 0 starts a new one. Completes with `chunkStored`,
- * `snapshotStored` (after the last chunk) or `snapshotFailed`.
+ * Writes a chunk of an incoming snapshot; offset 0 starts a new snapshot. The result arrives as the
+ * event `chunkStored`, `snapshotStored` (after the last chunk) or `snapshotFailed`.
  */
 export interface StoreChunk {
   readonly type: 'storeChunk';

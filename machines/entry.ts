@@ -44,7 +44,8 @@ export interface Entry extends ProposedEntry {
   /** The term of the leader that appended the entry. */
   readonly term: number;
   /**
-   * Log time in ms: the leader's wall clock at append, but never less than the previous entry's.
+   * The entry's timestamp ("log time"), in ms. It is the leader's wall-clock time at the append,
+   * but never earlier than the previous entry's timestamp.
    */
   readonly stampMs: number;
 }

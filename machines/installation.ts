@@ -51,7 +51,7 @@ export function expectedOffset(
   return installation.state === 'waiting' ? installation.offset : undefined;
 }
 
-/** Returns the state after accepting a chunk, which is then being written. */
+/** Returns the installation state after a chunk has been accepted and its write has begun. */
 export function chunkTaken({ from, term, base, offset, bytes, isLast }: Chunk): Installation {
   const state = isLast ? 'completing' : 'storing';
   return { leaderId: from, term, base, state, offset: offset + bytes.length };
@@ -79,7 +79,10 @@ export function isWritingSnapshot(
   return installation.base.index === base.index && installation.base.term === base.term;
 }
 
-/** Returns the state after a chunk has been written: waiting for the next one. */
+/**
+ * Returns the installation state after a chunk has been written, in which the next chunk is
+ * expected.
+ */
 export function chunkStored(installation: Installation): Installation {
   return { ...installation, state: 'waiting' };
 }
@@ -128,7 +131,9 @@ const chunk = [
   { guard: 'isWanted', target: 'storing', actions: 'chunkTaken' },
 ] as const;
 
-/** Snapshot installation as a statechart over the functions above. */
+/**
+ * Snapshot installation as a statechart. Its guards and actions call the functions in this file.
+ */
 export const installationMachine = installationSetup.createMachine({
   id: 'installation',
   initial: 'idle',

@@ -1,7 +1,10 @@
 /** The leader role: appends entries, replicates them and advances the commit index (§5.3, §5.4). */
 import { dropStale, raft, updateTerm } from './raft.js';
 
-/** Check quorum: without responses from a quorum, another leader may exist (thesis §6.2). */
+/**
+ * Makes the leader step down if a quorum has stopped responding, since another leader may then
+ * exist (thesis §6.2).
+ */
 const checkQuorum = {
   guard: 'hasLostQuorum',
   target: '#raft.follower',

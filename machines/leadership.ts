@@ -6,7 +6,7 @@ import type { Progress } from './progress.js';
 
 /** A batch of reads that waits for a quorum to confirm leadership (thesis §6.4). */
 export interface PendingReads {
-  /** The id that the actor gave the batch. */
+  /** The id that the server's actor gave this batch of reads. */
   readonly batch: number;
   /** The heartbeat round that a quorum must acknowledge; later rounds count too. */
   readonly round: number;
@@ -15,7 +15,10 @@ export interface PendingReads {
 
 /** Figure 2's volatile state on leaders, reinitialized after each election. */
 export interface Leadership {
-  /** Index of this term's no-op. Commits and reads wait for it to commit (§5.4.2, §8). */
+  /**
+   * The index of the no-op entry that the leader appended at the start of its term. Commits and
+   * reads wait for it to commit (§5.4.2, §8).
+   */
   readonly noOpIndex: number;
   /** The sequence number of the disk write that holds the no-op. */
   readonly noOpWrite: number;
@@ -30,10 +33,7 @@ export interface Leadership {
   readonly beatMs: number;
   /** Whether the next heartbeat is scheduled early to announce a new commit index. */
   readonly isNoticeDue: boolean;
-  /**
-   * The deferred followers: those that get their entries late and in batches, because of the
-   * `thrifty` setting.
-   */
+  /** The followers that get their entries late and in batches, because of the `thrifty` setting. */
   readonly spared: readonly ServerId[];
   /** The leadership transfer in progress, if any (thesis §3.10). */
   readonly transfer: Transfer | undefined;

@@ -2,8 +2,9 @@
  * The in-memory log: an immutable list of entries, stored in structurally shared chunks.
  *
  * `append` and `truncate` return a new `Log` and leave the old one intact, so the simulator and the
- * checkers can keep past versions cheaply. An append at the true end of the last chunk writes in
- * place, where no older version can see it. Any other append first copies that chunk.
+ * checkers can keep past versions cheaply. If no other version has appended past this log's end, an
+ * append writes into the shared last chunk, where no older version can see the new entries.
+ * Otherwise it first copies that chunk.
  */
 import type { Entry } from './entry.js';
 import { invariant } from './invariant.js';
@@ -17,7 +18,7 @@ const chunkLength = 256;
 export interface LogBase {
   readonly index: number;
   readonly term: number;
-  /** The log time of that entry, in ms. */
+  /** The timestamp of the entry at `index`, in ms. */
   readonly stampMs: number;
 }
 
@@ -28,7 +29,10 @@ export class Log {
   readonly lastIndex: number;
   readonly lastTerm: number;
   readonly #chunks: Entry[][];
-  /** Index of the first entry of the first chunk: at or before `firstIndex`. */
+  /**
+   * The log index of the first entry in the first chunk. It is lower than `firstIndex` if that
+   * chunk still holds compacted entries.
+   */
   readonly #firstChunkIndex: number;
 
   private constructor(
@@ -65,13 +69,16 @@ export class Log {
     return this.#chunks[Math.floor(position / chunkLength)]![position % chunkLength];
   }
 
-  /** Returns the term of the entry at `index`, which may be the base; undefined if out of range. */
+  /**
+   * Returns the term of the entry at `index`, or undefined if it is out of range. Unlike `entryAt`,
+   * it also accepts `base.index`.
+   */
   termAt(index: number): number | undefined {
     if (index === this.lastIndex) return this.lastTerm;
     return index === this.base.index ? this.base.term : this.entryAt(index)?.term;
   }
 
-  /** Log time of the last entry, in ms. */
+  /** The timestamp of the last entry, in ms. */
   get lastStampMs(): number {
     return this.entryAt(this.lastIndex)?.stampMs ?? this.base.stampMs;
   }
@@ -150,8 +157,8 @@ export class Log {
   }
 
   /**
-   * Returns the index of the first entry that has the same term as the entry at `index`. Used for
-   * the conflict hint of a rejection (§5.3).
+   * Returns the index of the first entry that has the same term as the entry at `index`. A follower
+   * that rejects AppendEntries sends it as `conflictIndex` (§5.3).
    */
   firstIndexOfTermAt(index: number): number {
     const term = this.termAt(index);

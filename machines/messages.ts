@@ -83,7 +83,10 @@ export interface AppendEntriesResponse extends Envelope {
   readonly configurationIndex: number;
 }
 
-/** A snapshot chunk, for a follower that needs entries that were compacted away (§7, Figure 13). */
+/**
+ * A chunk of a snapshot. The leader sends it to a follower that needs entries which the leader has
+ * already compacted (§7, Figure 13).
+ */
 export interface InstallSnapshotRequest extends Envelope {
   readonly type: 'InstallSnapshotRequest';
   readonly term: number;

@@ -52,7 +52,10 @@ export interface Progress {
   readonly round: number;
   /** When the follower last responded, in ms on the leader's monotonic clock. */
   readonly contactMs: number;
-  /** Send time of the latest acknowledged request. Leases are measured from it. */
+  /**
+   * When the leader sent the latest request that the follower has acknowledged. Leases are measured
+   * from this time.
+   */
   readonly answeredSentMs: number;
 }
 
@@ -183,7 +186,7 @@ export function compacted(progress: Progress, base: LogBase, nowMs: number): Pro
 
 /**
  * Returns a heartbeat's `prevLogIndex`. Normally this is the last index sent, so that the heartbeat
- * detects lost messages. If much data is in flight and replication is making progress, it is
+ * detects lost messages. If a lot of data is in flight and replication is making progress, it is
  * `matchIndex` instead. The heartbeat can then overtake large entries without being rejected.
  */
 export function heartbeatIndex(progress: Progress, nowMs: number, settings: Settings): number {
@@ -214,7 +217,10 @@ interface ChartArgs {
   readonly event: ProgressEvent;
 }
 
-/** Adapts one of the functions above to an `assign` action for events of type `T`. */
+/**
+ * Wraps a function that updates a `Progress`, so that it can serve as an `assign` action for events
+ * of type `T`.
+ */
 function updateOn<T extends ProgressEvent['type']>(
   update: (progress: Progress, event: ProgressEventOf<T>) => Progress,
 ) {
@@ -254,7 +260,10 @@ const progressSetup = setup({
   },
 });
 
-/** A follower's progress as a statechart over the functions above. */
+/**
+ * A follower's replication progress as a statechart. Its guards and actions call the functions in
+ * this file.
+ */
 export const progressMachine = progressSetup.createMachine({
   id: 'progress',
   initial: 'probing',

@@ -1,15 +1,18 @@
 /**
  * Quorum arithmetic for elections, commits and reads. In a joint configuration (§6), a quorum needs
- * a majority of each half.
+ * a majority of the old voters and a majority of the new voters.
  */
 import type { ServerId } from './entry.js';
 
-/** The voter ids of each half of a configuration: one list, or two while it is joint. */
+/**
+ * The voter ids of a configuration: normally one list, or two (the new and the old voters) during a
+ * joint membership change.
+ */
 export type Halves = readonly (readonly ServerId[])[];
 
 /**
- * Whether the voters that satisfy `agrees` are a majority of every half of the configuration.
- * Returns false if there are no voters.
+ * Whether the voters that satisfy `agrees` are a majority of every voter list in `halves`. Returns
+ * false if there are no voters.
  */
 export function isQuorum(halves: Halves, agrees: (id: ServerId) => boolean): boolean {
   for (const voters of halves) {

@@ -22,7 +22,10 @@ interface GuardArguments {
   readonly event: ServerEvent;
 }
 
-/** Narrows a guard's event to the type of the transitions that use the guard. */
+/**
+ * Wraps a predicate as an XState guard. The event is cast to type `T`, so the guard may be used
+ * only on transitions for that event type.
+ */
 function guardFor<T extends ServerEvent['type']>(
   predicate: (context: ServerContext, event: EventOf<T>) => boolean,
 ) {
@@ -99,7 +102,10 @@ export const raft = setup({
     hasCommittedNoOp: ({ context }) => context.commitIndex >= context.leadership!.noOpIndex,
   },
   actions: {
-    /** Receives the effects of every rule as parameters. The stepper collects them. */
+    /**
+     * Receives the effects of every rule as parameters. This default does nothing; `createStepper`
+     * collects the effects.
+     */
     perform: (_args, _params: { effects: readonly Effect[] }) => {},
     /** Raises the event again, so that the target state handles it. */
     readAgain: raise(({ event }: GuardArguments) => event),
@@ -161,7 +167,10 @@ export const raft = setup({
   },
 });
 
-/** On a newer term: become a follower, then handle the message again (raft.tla UpdateTerm). */
+/**
+ * The transition for a message with a newer term: the server becomes a follower, and then handles
+ * the message again (raft.tla UpdateTerm).
+ */
 export const updateTerm = {
   guard: 'isNewerTerm',
   target: 'follower',

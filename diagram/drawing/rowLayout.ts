@@ -26,7 +26,7 @@ const arrowPadding = 13;
 const loopHeight = 28;
 const startHeight = 30;
 const labelGap = 6;
-/** The number of characters at which a label between two states wraps. */
+/** The number of characters at which the label of an arrow between neighbouring states wraps. */
 const stepLengthMax = 24;
 
 /** Positions the top-level states of a chart and the edges between them. */
@@ -89,15 +89,18 @@ function rootBoxOf(chart: Chart, y: number): readonly PlacedState[] {
 }
 
 /**
- * Returns the label of an arrow between neighbouring states. Each span gets its own line, so that
- * the states can stay close together.
+ * Returns the label of an arrow between neighbouring states. Each event and each guard gets its own
+ * line, so that the states can stay close together.
  */
 function linesOfStep(edge: Edge): readonly TextLine[] {
   const parts = labelOf(edge).flatMap((line) => line.map((span) => [span]));
   return parts.flatMap((part) => wrap(part, stepLengthMax));
 }
 
-/** Wraps a loop's label to the width of its state, to leave space for its neighbours' labels. */
+/**
+ * Wraps the label of a self-transition to the width of its state, to leave space for the labels of
+ * neighbouring states.
+ */
 function linesOfLoop(edge: Edge, width: number): readonly TextLine[] {
   return labelOf(edge).flatMap((line) => wrap(line, charactersIn(width, textFontSize)));
 }
@@ -130,7 +133,7 @@ function placeLoop(edge: Edge, { x, y, width: stateWidth }: Box): PlacedEdge {
   return { ...edge, lines, label, isMain: false, isNeverTaken: isNeverTaken(edge), route };
 }
 
-/** Returns the arrow from the initial dot to the initial state. */
+/** Returns the arrow that points from a dot to the chart's initial state. */
 function initialEdgesOf(chart: Chart, boxOf: (id: string) => Box): readonly PlacedEdge[] {
   return (chart.initial?.targets ?? []).map((to) => {
     const { x, y } = boxOf(to);
@@ -149,7 +152,10 @@ const laneLabelGap = 5;
 const laneGap = 12;
 const sidePadding = 8;
 
-/** An edge below the row, with the indexes of its left and right states. */
+/**
+ * An edge that is routed below the row of states, with the indexes of the states at its left and
+ * right ends.
+ */
 interface Lane {
   readonly edge: Edge;
   readonly left: number;
@@ -199,8 +205,8 @@ function rowBottom(row: readonly PlacedState[]): number {
 }
 
 /**
- * Returns a function for the x position at which a lane meets a state. Lanes going left come before
- * those going right, with the lowest lanes in the middle.
+ * Returns a function that gives the x position at which an edge below the row attaches to a state.
+ * Edges that go left attach before those that go right, and the lowest edges attach in the middle.
  */
 function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
   return (lane: Lane, side: 'left' | 'right'): number => {
@@ -213,7 +219,10 @@ function portsOf(lanes: readonly Lane[], row: readonly PlacedState[]) {
   };
 }
 
-/** Returns the widest stretch of a lane that no lower lane crosses. The label goes there. */
+/**
+ * Returns the widest part of an edge's horizontal segment that no lower edge crosses. The edge's
+ * label goes there.
+ */
 function widestGap(ends: readonly [number, number], crossingXs: readonly number[]) {
   const [from, to] = ends;
   const bounds = [from, ...crossingXs.filter((x) => from < x && x < to), to].sort((a, b) => a - b);
@@ -221,7 +230,7 @@ function widestGap(ends: readonly [number, number], crossingXs: readonly number[
   return gaps.reduce((widest, gap) => (gap[1] - gap[0] > widest[1] - widest[0] ? gap : widest));
 }
 
-/** Places one lane, with its label above the horizontal segment. */
+/** Routes one edge below the row of states, and places its label above the horizontal segment. */
 function placeLane(
   { edge, left }: Lane,
   [from, to]: readonly [number, number],

@@ -19,7 +19,7 @@ import { styleOf, type Theme } from './theme.js';
 
 const cornerRadius = 9;
 const arrowheadLength = 9;
-/** The corner radius of final states. A larger one would clip their text. */
+/** The corner radius of final states. A larger radius would clip their text. */
 const finalStateRadius = 16;
 
 /** The title and colours of a picture. */
@@ -51,12 +51,15 @@ export function svgOf(drawing: Drawing, title: string, theme: Theme = 'auto'): s
   ].join('\n');
 }
 
-/** Whether a state has children. Its card is then a header above them. */
+/** Whether a state has children. If so, its name and transition table form a header above them. */
 function hasChildren({ kind }: PlacedState): boolean {
   return kind === 'around';
 }
 
-/** Draws the header on a translucent background, over the edges that enter the state. */
+/**
+ * Draws the header of a state with children. It has a translucent background, and covers the edges
+ * that enter the state.
+ */
 function svgOfHeader({ box, card }: PlacedState): readonly string[] {
   const { x, y, width } = box;
   const glass = { x: x + 1, y: y + 1, width: width - 2, height: card.height - 1, rx: 7 };
@@ -84,8 +87,8 @@ function svgOfState(placed: PlacedState): readonly string[] {
 }
 
 /**
- * Draws the background of a table: its horizontal rules, and a highlight on each transition that
- * was never taken.
+ * Draws the background of a transition table: its horizontal separator lines, and a highlight on
+ * each transition that was never taken.
  */
 function svgOfTable({ x, y, width }: Box, { neverTaken, rulers }: Card): readonly string[] {
   return [
@@ -132,7 +135,7 @@ function svgOfText({ line, x, y, fontSize, anchor }: PlacedLine): string {
   return `<text ${attributes({ x, y })} font-size="${fontSize}"${middle}>${spans.join(' ')}</text>`;
 }
 
-/** Formats numeric attributes. */
+/** Formats numbers as SVG attributes, such as `x="1.5" y="2"`. */
 function attributes(numbers: Readonly<Record<string, number>>): string {
   return Object.entries(numbers)
     .map(([name, value]) => `${name}="${formatNumber(value)}"`)

@@ -12,7 +12,10 @@ export type Theme = 'light' | 'dark' | 'auto';
 export interface ChartPalette {
   /** The background. */
   readonly background: string;
-  /** The fills of leaf, compound and final states, and of the states in an overview. */
+  /**
+   * The fill colour of leaf states. The next three fields are those of compound states, final
+   * states, and the states in an overview.
+   */
   readonly state: string;
   readonly compound: string;
   readonly final: string;
@@ -23,7 +26,10 @@ export interface ChartPalette {
   readonly mainEdge: string;
   /** The fill of an active state. */
   readonly active: string;
-  /** The colours that mark a transition as never taken: its row's background, and its arrow. */
+  /**
+   * The background of the table row of a transition that was never taken. `neverEdge` is the colour
+   * of its arrow.
+   */
   readonly neverTaken: string;
   readonly neverEdge: string;
   readonly tones: Readonly<Record<Tone, string>>;

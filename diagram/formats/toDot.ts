@@ -47,7 +47,8 @@ function linesOf(state: ChartState): readonly string[] {
     const style = [label, ...(shape ?? []), ...(active ? [activeFill] : [])];
     return [`${quoted(state.id)} ${formatAttributes(style)}`];
   }
-  // A parallel state has no initial dot, but its arrows need an invisible one as their anchor.
+  // A parallel state has no dot that marks an initial child, but its arrows still need a node to
+  // attach to, so its dot is invisible.
   const colour = state.type === 'parallel' ? 'style=invis' : 'fillcolor="#8592a6"';
   const dot = `${quoted(anchorOf(state))} [shape=point, width=0.1, label="", ${colour}]`;
   const dashed = state.type === 'parallel' ? ['style="rounded,dashed"'] : [];
@@ -61,7 +62,10 @@ function linesOf(state: ChartState): readonly string[] {
   ];
 }
 
-/** Returns the edges from a state's initial dot, or from a history state to its default. */
+/**
+ * Returns the edges from the dot that marks a state's initial child, or from a history state to its
+ * default target.
+ */
 function initialEdgesOf(
   state: ChartState,
   statesById: ReadonlyMap<string, ChartState>,
@@ -97,7 +101,10 @@ function formatAttributes(items: readonly string[]): string {
   return items.length === 0 ? '' : `[${items.join(', ')}]`;
 }
 
-/** Graphviz recognizes a cluster by the prefix of its name. */
+/**
+ * Returns the name of a state's subgraph. Graphviz draws a subgraph as a box if its name starts
+ * with `cluster`.
+ */
 function clusterOf({ id }: ChartState): string {
   return quoted(`cluster ${id}`);
 }

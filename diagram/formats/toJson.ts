@@ -1,4 +1,7 @@
-/** Writes a statechart as JSON: the `Chart` with a format version, without undefined fields. */
+/**
+ * Writes a statechart as JSON. The document holds a format version and the `Chart`, whose undefined
+ * fields are omitted.
+ */
 import type { Chart } from '../chart.js';
 
 /** The version of the JSON format. Increment it for any change that could break a reader. */

@@ -26,7 +26,10 @@ interface WriteContext {
   readonly names: ReadonlyMap<string, string>;
   readonly displayNames: ReadonlyMap<string, string>;
   readonly arrows: readonly Arrow[];
-  /** The innermost region that contains each state, if any. */
+  /**
+   * Maps each state id to the innermost region (child of a parallel state) that contains the state,
+   * if any.
+   */
   readonly regions: ReadonlyMap<string, string | undefined>;
 }
 
@@ -55,7 +58,10 @@ function arrowsOf(chart: Chart): readonly Arrow[] {
   return [...historyDefaults(chart).map(([from, to]) => ({ from, to, text: '' })), ...edges];
 }
 
-/** Pairs each state id with its innermost region. A history state belongs to the first region. */
+/**
+ * Pairs each state id with the innermost region (child of a parallel state) that contains it. A
+ * history state of a parallel state counts as part of the first region.
+ */
 function regionsOf(state: ChartState, region: string | undefined): [string, string | undefined][] {
   const first = state.states.find(({ type }) => type !== 'history')?.id;
   const inside = state.states.flatMap((child) => {
@@ -119,7 +125,10 @@ function arrowLines(region: string | undefined, context: WriteContext): readonly
     });
 }
 
-/** Describes as text the arrows that cross a region's border. */
+/**
+ * Returns a line of text for each arrow from `state` that crosses the border of a parallel region,
+ * since PlantUML cannot draw such an arrow.
+ */
 function textsOfArrows(state: ChartState, context: WriteContext): readonly string[] {
   return context.arrows
     .filter((arrow) => arrow.from === state.id && !isDrawn(arrow, context))

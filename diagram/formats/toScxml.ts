@@ -103,7 +103,8 @@ function transitionElement(
   const attributes = {
     event,
     cond,
-    // Omit the target, because SCXML exits and re-enters a state that targets itself.
+    // An internal transition gets no target, because SCXML would exit and re-enter a state that
+    // targets itself.
     target: transition.isInternal ? undefined : idsIn(targets, context),
     type: targetsDescendants(state, transition) ? 'internal' : undefined,
     'raftchart:event':
@@ -152,7 +153,10 @@ function delayOf(delay: number | string | undefined): Attributes {
   return typeof delay === 'number' ? { delay: `${delay}ms` } : { delayexpr: delay };
 }
 
-/** Uses the SCXML element for `raise` and `cancel`, and a namespaced element for other actions. */
+/**
+ * Converts an action to XML. `raise` and `cancel` become standard SCXML elements, and any other
+ * action becomes a `raftchart:action` element.
+ */
 function actionElement(name: string): readonly string[] {
   const nameAttribute = { 'raftchart:name': name };
   const cancelled = parseCancel(name);

@@ -28,7 +28,10 @@ interface GuardArguments {
   readonly event: ClientEvent;
 }
 
-/** Narrows a guard's event to the type of the transitions that use the guard. */
+/**
+ * Wraps a predicate as an XState guard. The event is cast to type `T`, so the guard may be used
+ * only on transitions for that event type.
+ */
 function guardFor<T extends ClientEvent['type']>(
   predicate: (client: ClientContext, event: ClientEventOf<T>) => boolean,
 ) {
@@ -56,8 +59,8 @@ const clientSetup = setup({
   },
   actions: {
     /**
-     * Receives the effects of every rule as parameters. It does nothing here; the stepper overrides
-     * it.
+     * Receives the effects of every rule as parameters. This default does nothing;
+     * `createClientStepper` overrides it to collect the effects.
      */
     perform: (_args, _params: { effects: readonly ClientEffect[] }) => {},
 
@@ -126,7 +129,10 @@ export const clientMachine = clientSetup.createMachine({
         stop: { target: 'closing', actions: 'settleAll' },
       },
     },
-    /** Best effort: closing lets the servers free the session early. It is not retried. */
+    /**
+     * The client asks the servers to close its session, so that they can free it early. The request
+     * is not retried.
+     */
     closing: {
       entry: 'closeSession',
       on: {

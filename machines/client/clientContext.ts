@@ -2,7 +2,10 @@
 
 export type CallKind = 'command' | 'query' | 'openSession' | 'closeSession';
 
-/** A request as it is sent. The session fields are copied into the log entry. */
+/**
+ * A request in the form in which it is sent to a server. The session fields are copied into the log
+ * entry.
+ */
 export interface Call {
   readonly kind: CallKind;
   readonly sessionId: number;
@@ -29,7 +32,10 @@ export type CallOutcome =
 export type CallFailureCause = 'timeout' | 'aborted' | 'overloaded' | 'sessionExpired' | 'stopped';
 
 export interface ClientSettings {
-  /** Maximum commands in flight (default 256). Must not exceed the session table's limit. */
+  /**
+   * The maximum number of commands in flight (default 256). It must not exceed the corresponding
+   * limit of the servers' session table.
+   */
   readonly requestsInFlightMax: number;
   /** Maximum outstanding requests, queued or sent (default 4,096). More are rejected at once. */
   readonly unansweredMax: number;
@@ -66,14 +72,21 @@ export interface ClientRequest {
   readonly timeoutMs: number;
   /** When the request times out, in ms on the monotonic clock. */
   readonly deadlineMs: number;
-  /** `waiting`: queued. `sent`: in flight. `resting`: backing off before a retry. */
+  /**
+   * Whether the request is queued (`waiting`), in flight (`sent`), or backing off before a retry
+   * (`resting`).
+   */
   readonly state: 'waiting' | 'sent' | 'resting';
-  /** Sequence number in the session, assigned on the first send; 0 for none. */
+  /**
+   * The request's sequence number in the session. It is assigned on the first send; 0 means that
+   * the request has none.
+   */
   readonly sequence: number;
   /** Number of times the request has been sent. */
   readonly attempts: number;
   /**
-   * When the next retry is due, in ms. While an attempt is in flight, this is when it times out.
+   * When the next retry is due, in ms. While an attempt is in flight, this is the time at which
+   * that attempt times out.
    */
   readonly dueMs: number;
   /** Whether an earlier attempt may have taken effect. */
@@ -116,7 +129,7 @@ export type ClientEvent = { readonly atMs: number } & (
     }
   /** The caller cancelled the request. */
   | { readonly type: 'abort'; readonly number: number }
-  /** The timer requested by `wakeBy` fired. */
+  /** The timer that a `wakeBy` effect requested has fired. */
   | { readonly type: 'wake' }
   | { readonly type: 'stop' }
 );
@@ -132,7 +145,7 @@ export type ClientEffect =
       readonly call: Call;
     }
   | { readonly type: 'settle'; readonly number: number; readonly outcome: CallOutcome }
-  /** Asks the client's host to deliver a `wake` event no later than `atMs`. */
+  /** Asks the code that runs the statechart to deliver a `wake` event no later than `atMs`. */
   | { readonly type: 'wakeBy'; readonly atMs: number }
   | { readonly type: 'stopped' };
 

@@ -103,8 +103,8 @@ export function sendWaiting(
     nextSequence: nextSequence + count,
     usedMs: atMs,
   };
-  // Compute this before the batch is added. Otherwise a command could acknowledge another command
-  // of the same batch.
+  // Compute the lowest unacknowledged sequence number before the batch is added. Otherwise a
+  // command could acknowledge another command of the same batch.
   const lowestUnacknowledged = firstUnacknowledged(client);
   const step = sendRequests({ ...client, ...dequeued }, batch, atMs, lowestUnacknowledged);
   return { patch: step.patch, effects: [...effects, ...step.effects] };
@@ -165,7 +165,10 @@ export function mayHaveEffect({ state, isUncertain }: ClientRequest): boolean {
   return state === 'sent' || isUncertain;
 }
 
-/** Returns the outcome of an abandoned request. Only a command can end as `unknown`. */
+/**
+ * Returns the outcome of a request that the client gives up on. It is `unknown` for a command that
+ * may have taken effect, and `notDone` otherwise.
+ */
 export function abandonedOutcome(
   request: ClientRequest,
   cause: CallFailureCause,

@@ -1,4 +1,7 @@
-/** Runs the client statechart synchronously: each event returns its effects. */
+/**
+ * Runs the client statechart synchronously, one event at a time, and returns the effects of each
+ * event.
+ */
 import { createActor } from 'xstate';
 import { pushAll } from '../arrays.js';
 import { clientMachine } from './client.js';
