@@ -24,7 +24,10 @@ export interface ResolvedTransition {
 
 export type RuleTable = ReadonlyMap<string, readonly ResolvedTransition[]>;
 
-/** An optional hook on a machine, called for each transition that bypasses XState. */
+/**
+ * An optional hook on a machine. It is called for each transition that the stepper runs directly
+ * instead of through XState.
+ */
 export interface TransitionListener {
   readonly onTransition?: (transition: TransitionDefinition) => void;
 }
@@ -32,8 +35,8 @@ export interface TransitionListener {
 const tables = new WeakMap<AnyStateNode, RuleTable | undefined>();
 
 /**
- * Returns the transitions of a state and its ancestors by event type, in priority order. Undefined
- * if any of them is eventless or uses a wildcard.
+ * Returns the transitions of a state and its ancestors by event type, in priority order. Returns
+ * undefined if any of those transitions is eventless or matches events with a wildcard.
  */
 export function ruleTable(state: AnyStateNode): RuleTable | undefined {
   if (!tables.has(state)) tables.set(state, buildTable(state));

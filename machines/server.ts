@@ -41,7 +41,7 @@ const roles = { follower, preCandidate, candidate, leader };
 
 export type Role = keyof typeof roles;
 
-/** Local storage and latency events, which every role handles (§7). */
+/** The transitions for local storage and latency events, which apply in every role (§7). */
 const localEvents = {
   persisted: { actions: 'noteSaved' },
   snapshotTaken: { actions: 'compactLog' },

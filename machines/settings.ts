@@ -25,8 +25,8 @@ export interface Settings {
   readonly bytesInFlightMax: number;
   /**
    * Whether the leader sends entries immediately only to a quorum, and in batches to the other
-   * followers. This saves CPU time. In exchange, those followers apply up to a heartbeat later, and
-   * a failure within the quorum delays commits by `commitNoticeMs`.
+   * followers. This saves CPU time. In exchange, those followers apply entries up to one heartbeat
+   * later, and the failure of a server in the quorum delays commits by `commitNoticeMs`.
    */
   readonly thrifty?: boolean;
   /**

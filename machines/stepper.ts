@@ -23,7 +23,7 @@ export interface Stepper {
   step(event: ServerEvent): readonly Effect[];
   /**
    * Continues from another snapshot of the same machine, such as an earlier one or another
-   * server's. State-space search uses this to fork.
+   * server's. A state-space search uses this to try several events from one state.
    */
   resume(from: ServerSnapshot): void;
 }
@@ -71,9 +71,9 @@ function activeRuleTable(snapshot: ServerSnapshot): RuleTable | undefined {
 }
 
 /**
- * Fast path for the common case: a targetless transition with a single rule. It skips XState's
- * computation of exited and entered states. Returns undefined, without side effects, if the
- * transition needs XState.
+ * Handles an event without XState in the common case: a transition with no target and a single
+ * rule. This skips the computation of exited and entered states. Returns undefined, without side
+ * effects, if the transition needs XState.
  */
 function tryFastStep(
   table: RuleTable,

@@ -20,8 +20,8 @@ export interface ExecutedAction {
 }
 
 /**
- * Creates the minimal actor scope that `transition` needs. A machine stepped in it starts, sends
- * and logs nothing; its actions are passed to `perform` instead.
+ * Creates the minimal actor scope that `transition` needs. A machine that runs in this scope starts
+ * no actors, sends no events and logs nothing. Its actions are passed to `perform` instead.
  */
 export function inertScope(
   machine: AnyStateMachine,
@@ -167,7 +167,7 @@ export interface BuiltInActionParams {
   readonly event: EventObject;
   /** Used by `raise` and `spawnChild`. */
   readonly id?: string;
-  /** Used by `raise`, in ms. Without a delay, the event is handled in the same macrostep. */
+  /** The delay of a `raise`, in ms. Without a delay, the event is handled in the same macrostep. */
   readonly delay?: number;
   /** Used by `cancel`. */
   readonly sendId: string;
@@ -209,7 +209,10 @@ export function isBuiltInAction(action: unknown): boolean {
 /** An event that XState generates: an elapsed delay, or an update from an actor or state. */
 export interface BuiltInEvent {
   readonly kind: 'after' | 'done' | 'error' | 'snapshot';
-  /** The id of the actor or state. For a delay, the delay and the state: `1000.order.placed`. */
+  /**
+   * The id of the actor or state that the event concerns. For an elapsed delay, it is the delay
+   * followed by the state's id, such as `1000.order.placed`.
+   */
   readonly about: string;
   readonly isOfActor: boolean;
 }

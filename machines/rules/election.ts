@@ -93,7 +93,10 @@ export function countOwnVote(context: ServerContext, event: EventOf<'persisted'>
   return { patch: { ...savedIndexPatch(context, event), votesGranted }, effects: [] };
 }
 
-/** Counts a granted vote. Duplicates have no effect (raft.tla HandleRequestVoteResponse). */
+/**
+ * Counts a granted vote. A second vote from the same server has no effect (raft.tla
+ * HandleRequestVoteResponse).
+ */
 export function countVote(context: ServerContext, event: Message): RuleResult {
   return { patch: { votesGranted: withId(context.votesGranted, event.from) }, effects: [] };
 }
@@ -117,7 +120,10 @@ export function retrySoon(context: ServerContext): RuleResult {
 
 // ---- voter side
 
-/** Voting restriction: the candidate's log is at least as up-to-date as ours (§5.4.1). */
+/**
+ * Whether the candidate's log is at least as up-to-date as this server's, which is required for
+ * granting a vote (§5.4.1).
+ */
 export function isUpToDate(
   { log }: ServerContext,
   event: { readonly lastLogIndex: number; readonly lastLogTerm: number },
@@ -176,8 +182,8 @@ export function refuseVote(
 }
 
 /**
- * Grants a pre-vote. Nothing is persisted (thesis §9.6). On a slow cluster, this also delays the
- * server's own campaign: see `shouldYield`.
+ * Grants a pre-vote, without persisting anything (thesis §9.6). On a slow cluster, the server also
+ * delays its own campaign, so that the two servers do not split the vote.
  */
 export function grantPreVote(context: ServerContext, event: EventOf<'PreVoteRequest'>): RuleResult {
   const response = preVoteResponse(context, event, true);
@@ -226,8 +232,9 @@ export function hasLostQuorum(context: ServerContext, event: { readonly atMs: nu
 }
 
 /**
- * The assumed worst-case throughput to a follower. The quorum check uses it to give a follower with
- * much data in flight extra time to respond. That time grows if the cluster is measured to be slow.
+ * The assumed worst-case throughput to a follower. When the leader checks that a quorum still
+ * responds, it uses this rate to allow extra time for a follower with much data in flight. The
+ * extra time grows if the cluster is measured to be slow.
  */
 const bytesPerMs = 10_000;
 

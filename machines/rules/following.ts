@@ -14,7 +14,10 @@ import { followerTimer, longestSilenceMs } from './timeouts.js';
 
 type Request = EventOf<'AppendEntriesRequest'>;
 
-/** The consistency check: whether the log matches at `prevLogIndex` (AppendEntries 2). */
+/**
+ * Whether the log matches the leader's at `prevLogIndex`. This is Raft's consistency check (Figure
+ * 2, AppendEntries 2).
+ */
 export function logOk({ log }: ServerContext, event: Request): boolean {
   return (
     event.prevLogIndex < log.base.index || log.termAt(event.prevLogIndex) === event.prevLogTerm
@@ -65,7 +68,7 @@ export function acceptEntries(context: ServerContext, event: Request): RuleResul
     followerTimer({ settings: context.settings, pace }),
   );
 
-  const commitIndex = Math.min(event.leaderCommit, matchIndex); // (AppendEntries 5)
+  const commitIndex = Math.min(event.leaderCommit, matchIndex); // (Figure 2, AppendEntries 5)
   if (commitIndex > context.commitIndex) {
     patch.commitIndex = commitIndex;
     effects.push({ type: 'apply', commitIndex });
@@ -105,7 +108,10 @@ function appendNewEntries(
   return write;
 }
 
-/** Skips the leading entries that the log already has with the same term (AppendEntries 3, 4). */
+/**
+ * Returns the entries without the leading ones that the log already has with the same term (Figure
+ * 2, AppendEntries 3 and 4).
+ */
 function skipExistingEntries({ log }: ServerContext, entries: readonly Entry[]): readonly Entry[] {
   const start = entries.findIndex((entry) => {
     if (entry.index <= log.base.index) return false;
@@ -126,7 +132,10 @@ export function hearLeaderOnly(context: ServerContext, event: Request): RuleResu
   return { patch: recordLeaderContact(context, event), effects: [followerTimer(context)] };
 }
 
-/** Treats a fragment of a large message from the leader as a heartbeat. */
+/**
+ * Restarts the election timer when a fragment of a large message arrives from the leader, as a
+ * heartbeat would.
+ */
 export function waitOn(context: ServerContext, event: EventOf<'pieceArrived'>): RuleResult {
   const patch = recordLeaderContact(context, event);
   const { pace = context.pace } = patch;

@@ -80,7 +80,10 @@ export function clientRequest(context: ServerContext, event: EventOf<'ClientRequ
   return appendAndReplicate(context, toEntries(context, event.proposals, event.wallMs), event.atMs);
 }
 
-/** Sends every follower a heartbeat with the commit index and the latest read round (§5.2). */
+/**
+ * Sends every follower a heartbeat. It carries the commit index and the number of the latest
+ * heartbeat round for confirming reads (§5.2).
+ */
 export function sendHeartbeats(
   context: ServerContext,
   { atMs }: { readonly atMs: number },
@@ -99,8 +102,8 @@ export function sendHeartbeats(
 }
 
 /**
- * Sends heartbeats right after a process pause. The quorum check is left to the timer, which fires
- * once the queued responses have been read.
+ * Sends heartbeats right after this process was paused. It does not check whether a quorum still
+ * responds: the heartbeat timer does that later, once the queued responses have been read.
  */
 export function showLife(context: ServerContext, { atMs }: { readonly atMs: number }): RuleResult {
   const followers = Object.keys(context.leadership!.progress);
@@ -188,7 +191,10 @@ function advanceCommitIndex(
   return { patch: { leadership: withNoticeScheduled, commitIndex: quorumIndex }, effects };
 }
 
-/** Sender and timing of a response. `sentMs` is the send time of its request. */
+/**
+ * The sender and timing of a response: `atMs` is when it arrived, and `sentMs` is when its request
+ * was sent.
+ */
 interface ResponseTiming {
   readonly from: ServerId;
   readonly atMs: number;
@@ -246,7 +252,10 @@ function nextProbeIndex(log: Log, event: EventOf<'AppendEntriesResponse'>): numb
   return log.termAt(last) === event.conflictTerm ? last + 1 : event.conflictIndex;
 }
 
-/** Turns proposals into entries by assigning index, term and a non-decreasing log time. */
+/**
+ * Turns proposals into log entries by giving each an index, a term and a timestamp. Timestamps
+ * never decrease along the log.
+ */
 export function toEntries(
   context: ServerContext,
   proposals: readonly ProposedEntry[],
@@ -290,7 +299,8 @@ export function appendAndReplicate(
   const write = persistEntries(context, entries);
   effects.push(write);
   const withProgress = patchLeadership(previous, { progress });
-  // A membership change advances on heartbeats, so keep the early heartbeat during a change.
+  // Each heartbeat may start the next phase of a membership change, so a change does not cancel the
+  // early heartbeat that announces a commit.
   const leadership = changesMembers
     ? withProgress
     : cancelCommitNotice(nextContext, withProgress, atMs, effects);
@@ -326,10 +336,11 @@ function scheduleCommitNotice(
 }
 
 /**
- * Cancels the early heartbeat if new entries have just carried the commit index to every follower.
- * The heartbeat is never postponed past its regular time, because it also triggers the quorum
- * check. In thrifty mode the timer is instead restarted with `commitNoticeMs`, which limits how
- * long the deferred followers wait.
+ * Cancels the early heartbeat that would announce a commit, if new entries have just carried the
+ * commit index to every follower. The next heartbeat is never postponed past its regular time,
+ * because it also triggers the quorum check. If some followers get their entries in batches
+ * (thrifty mode), the timer is instead restarted with `commitNoticeMs`, which limits how long they
+ * wait.
  */
 function cancelCommitNotice(
   context: ServerContext,

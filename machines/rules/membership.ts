@@ -55,8 +55,8 @@ export function changeMembers(context: ServerContext, event: ChangeMembers): Rul
 
 /**
  * Whether the membership change can move to its next phase. The latest configuration must be
- * committed. To enter the joint phase, the learners must also have caught up, and a majority of the
- * new voters must be reachable.
+ * committed. To enter joint consensus, the joining servers (learners) must also have caught up, and
+ * a majority of the new voters must be reachable.
  */
 export function isChangeDue(context: ServerContext, event: { readonly atMs: number }): boolean {
   const { configuration: config, commitIndex } = context;
@@ -82,12 +82,18 @@ export function continueChange(
   );
 }
 
-/** Whether no change is in progress or uncommitted. Overlapping changes could split the quorum. */
+/**
+ * Whether no membership change is in progress and the latest configuration is committed. A new
+ * change must wait for this, because overlapping changes could create two disjoint quorums.
+ */
 function isSettledAndCommitted({ configuration: config, commitIndex }: ServerContext): boolean {
   return changeState(config) === 'settled' && config.index <= commitIndex;
 }
 
-/** Whether the request cancels a change in its learning phase by restoring the current voters. */
+/**
+ * Whether the request asks for the current voters again while new servers are still catching up,
+ * which cancels the change in progress.
+ */
 function isCancellation(
   { configuration: config, commitIndex }: ServerContext,
   wanted: readonly ServerId[],

@@ -8,7 +8,7 @@ import type { Entry, ServerId } from '../entry.js';
 import type { LogBase } from '../log.js';
 import type { Message } from '../messages.js';
 
-/** Saves a new term or vote. */
+/** Builds the effect that saves a new term or vote. */
 export function persistVote(
   context: ServerContext,
   currentTerm: number,
@@ -25,7 +25,9 @@ export function persistVote(
   };
 }
 
-/** Saves entries, overwriting the log from the first entry's index. */
+/**
+ * Builds the effect that saves entries, overwriting the stored log from the first entry's index.
+ */
 export function persistEntries(context: ServerContext, entries: readonly Entry[]): Persist {
   return {
     type: 'persist',
@@ -38,7 +40,10 @@ export function persistEntries(context: ServerContext, entries: readonly Entry[]
   };
 }
 
-/** Resets the stored log to start after `base`, which a stored snapshot covers (§7). */
+/**
+ * Builds the effect that empties the stored log and makes it start after `base`, the last entry
+ * that a stored snapshot covers (§7).
+ */
 export function persistBase(context: ServerContext, base: LogBase): Persist {
   return {
     type: 'persist',
@@ -69,12 +74,12 @@ export function noteSaved(context: ServerContext, event: EventOf<'persisted'>): 
   return { patch: savedIndexPatch(context, event), effects: [] };
 }
 
-/** Sends a message once the current term and vote are durable. */
+/** Builds the effect that sends a message once the current term and vote are durable. */
 export function send(context: ServerContext, to: ServerId, message: Message): Send {
   return { type: 'send', to, message, awaits: context.voteNumber };
 }
 
-/** Sends a message once write number `awaits` is durable. */
+/** Builds the effect that sends a message once the write with the number `awaits` is durable. */
 export function sendAfterWrite(to: ServerId, message: Message, awaits: number): Send {
   return { type: 'send', to, message, awaits };
 }

@@ -24,7 +24,8 @@ export function startReadRound(context: ServerContext, event: EventOf<'ReadReque
   const effects = Object.keys(leadership.progress).map((to) =>
     heartbeatEffect(nextContext, to, event.atMs),
   );
-  // Send the deferred followers their backlog: one of them may need it to serve this read.
+  // Send any entries that were held back for batching, because a follower may need them to serve
+  // this read.
   const flushed = flushDeferredFollowers(nextContext, leadership, effects, event.atMs);
   return { patch: { leadership: confirmPendingReads(context, flushed, effects) }, effects };
 }
@@ -56,7 +57,10 @@ export function confirmByLease(
   return { patch: {}, effects: [{ type: 'confirmReads', batch, readIndex: commitIndex }] };
 }
 
-/** Confirms the pending reads whose round a quorum has acknowledged. */
+/**
+ * Confirms each pending read for which a quorum has acknowledged the heartbeat round that the read
+ * started.
+ */
 export function confirmPendingReads(
   { id, configuration }: ServerContext,
   leadership: Leadership,

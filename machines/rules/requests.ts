@@ -1,6 +1,6 @@
 /**
- * Client rules for requests. Commands are sent in submission order, and retried with the same
- * session and sequence until they have a result (§8, thesis §6.3).
+ * The client's rules for sending and retrying requests. Commands are sent in submission order, and
+ * retried with the same session id and sequence number until they have a result (§8, thesis §6.3).
  */
 
 import { minOf } from '../arrays.js';
@@ -118,7 +118,10 @@ export function restBeforeRetry(
   };
 }
 
-/** Cancels a request. A command that was sent and not rejected ends as `unknown`. */
+/**
+ * Cancels a request. If a command was already sent and no server rejected it, its outcome is
+ * `unknown`.
+ */
 export function giveUp(client: ClientContext, event: ClientEventOf<'abort'>): ClientRuleResult {
   const isAborted = ({ number }: ClientRequest) => number === event.number;
   const request = client.inFlight.find(isAborted) ?? client.waiting.find(isAborted);

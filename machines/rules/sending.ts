@@ -39,13 +39,14 @@ export function sendEntries(
 }
 
 /**
- * Builds an empty AppendEntries, which carries the commit index and the read round, and detects
- * lost messages. During a snapshot transfer its `prevLogIndex` is 0.
+ * Builds an AppendEntries request without entries. It carries the commit index and the round number
+ * for confirming reads, and its response reveals lost messages. During a snapshot transfer its
+ * `prevLogIndex` is 0.
  */
 export function heartbeatEffect(context: ServerContext, to: ServerId, nowMs: number): Effect {
   const progress = context.leadership!.progress[to]!;
   const index = heartbeatIndex(progress, nowMs, context.settings);
-  // The index may have been compacted. Index 0 matches every log.
+  // If the entry at `index` was compacted, use index 0, which matches every log.
   const isInLog = context.log.termAt(index) !== undefined;
   return appendEntries(context, to, isInLog ? index : 0, [], nowMs);
 }

@@ -41,8 +41,9 @@ export function compactLog(context: ServerContext, event: EventOf<'snapshotTaken
 }
 
 /**
- * Returns the index to compact up to. Keeps the trailing entries, and the entries after the
- * previous snapshot if that one is still being sent.
+ * Returns the index up to which the log can be compacted. A limited number of entries before
+ * `index` is kept for slow followers. If the previous snapshot is still being sent, all entries
+ * after it are kept too.
  */
 function compactionIndex(
   { log, leadership, settings, snapshot }: ServerContext,
@@ -83,7 +84,7 @@ function startSnapshotTransfers(
 export function recordInstall(context: ServerContext, event: Response): RuleResult {
   const progress = context.leadership!.progress[event.from];
   if (progress === undefined) return noChange;
-  // A response that waited for a disk write carries no send time.
+  // `sentMs` is 0 if the follower delayed its response until a disk write finished.
   const timing = event.sentMs === 0 ? withoutSendTime(event) : event;
   const { round } = progress;
   return handleResponse(context, timing, round, accepted(progress, event.baseIndex, event.atMs));
@@ -145,7 +146,10 @@ export function isWantedChunk(context: ServerContext, event: Request): boolean {
   return installation.isWanted(context.installation, event);
 }
 
-/** Figure 13, steps 2 and 3: writes the chunk. The response follows on `chunkStored`. */
+/**
+ * Writes a snapshot chunk to disk (Figure 13, steps 2 and 3). The response is sent later, on the
+ * `chunkStored` event.
+ */
 export function takeChunk(context: ServerContext, event: Request): RuleResult {
   const { base, offset, bytes, isLast } = event;
   const { patch, effects } = withLeaderContact(context, event, [
@@ -154,7 +158,10 @@ export function takeChunk(context: ServerContext, event: Request): RuleResult {
   return { patch: { ...patch, installation: installation.chunkTaken(event) }, effects };
 }
 
-/** Responds to an unexpected chunk with the expected offset, unless a write is in progress. */
+/**
+ * Responds to an unexpected chunk with the expected offset. Sends no response while a chunk is
+ * being written.
+ */
 export function askForChunk(context: ServerContext, event: Request): RuleResult {
   const offset = installation.expectedOffset(context.installation, event);
   if (offset === undefined) return withLeaderContact(context, event, []);
@@ -175,9 +182,9 @@ export function acknowledgeChunk(context: ServerContext): RuleResult {
 }
 
 /**
- * Figure 13, steps 5 to 8: installs the stored snapshot. If the log contains the snapshot's last
- * entry, the suffix is kept; otherwise the log is discarded. The response waits until the result is
- * durable.
+ * Installs the stored snapshot (Figure 13, steps 5 to 8). If the log contains the snapshot's last
+ * entry, the entries after it are kept; otherwise the log is discarded. The response waits until
+ * the result is durable.
  */
 export function installSnapshot(
   context: ServerContext,
@@ -223,7 +230,10 @@ export function installSnapshot(
   return { patch: { ...patch, writeNumber: number, savedIndex: 0, savedSince: number }, effects };
 }
 
-/** Abandons a failed installation, on either side. The leader restarts from the first chunk. */
+/**
+ * Abandons a snapshot transfer that failed on the leader or on the follower. The leader restarts
+ * from the first chunk.
+ */
 export function abandonInstallation(
   context: ServerContext,
   event: EventOf<'snapshotFailed'>,

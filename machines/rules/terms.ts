@@ -37,7 +37,10 @@ export function restartElectionTimer(context: ServerContext): RuleResult {
   return { patch: { askingSinceMs: undefined }, effects };
 }
 
-/** Drops a stale or disruptive message (raft.tla DropStaleResponse). */
+/**
+ * Drops a message that is stale or that would disrupt a working leader (raft.tla
+ * DropStaleResponse).
+ */
 export function ignore(_context: ServerContext, _event: EventOf<Message['type']>): RuleResult {
   return noChange;
 }

@@ -14,7 +14,10 @@ import { type Leadership, patchLeadership, progressWith } from '../leadership.js
 import type { Progress } from '../progress.js';
 import { sendEntries } from './sending.js';
 
-/** A deferred follower is sent its backlog once the backlog reaches either of these sizes. */
+/**
+ * Entries that are held back for batching are sent once their count or their total size reaches
+ * these thresholds.
+ */
 const batchEntriesMin = 256;
 const batchBytesMin = 32 * 1024;
 
@@ -33,7 +36,10 @@ export function deferUnneededFollowers(
   return patchLeadership(leadership, { spared: unneeded });
 }
 
-/** Like `sendEntries`, but holds back a deferred follower's entries until a batch is full. */
+/**
+ * Sends entries to a follower like `sendEntries`. If the last commit did not need that follower,
+ * its entries are held back until they fill a batch.
+ */
 export function sendUnlessDeferred(
   context: ServerContext,
   to: ServerId,
@@ -51,7 +57,10 @@ export function sendUnlessDeferred(
   return mayWait ? progress : sendEntries(context, to, progress, effects, nowMs);
 }
 
-/** Sends the deferred followers their backlog. No follower is deferred until the next commit. */
+/**
+ * Sends all entries that were held back for batching. No more entries are held back until the next
+ * commit.
+ */
 export function flushDeferredFollowers(
   context: ServerContext,
   leadership: Leadership,

@@ -63,7 +63,7 @@ export function estimatedElectionMs({ pace }: ServerContext): number {
 
 /**
  * Returns an election timer whose bounds are scaled up so that the minimum is twice `expectedMs`.
- * The scale factor is kept between `slownessMin` and `slownessMax`.
+ * The scale factor is at least the last argument, and at most 10.
  */
 function electionTimer(
   { settings }: Pick<TimeoutInputs, 'settings'>,

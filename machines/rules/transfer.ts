@@ -7,7 +7,10 @@ import type { Leadership } from '../leadership.js';
 import { send } from './persistence.js';
 import { flushDeferredFollowers } from './thrift.js';
 
-/** Whether a transfer target exists: the requested voter, or else any responsive voter. */
+/**
+ * Whether there is a server to hand leadership to: the requested voter or, if none was requested,
+ * any responsive voter.
+ */
 export function mayTransfer(context: ServerContext, event: EventOf<'TransferLeadership'>): boolean {
   return transferTarget(context, event) !== undefined;
 }
@@ -73,7 +76,10 @@ export function timeoutNowEffect(context: ServerContext, to: ServerId): Effect {
   return send(context, to, { type: 'TimeoutNowRequest', from: id, atMs: 0, term });
 }
 
-/** Returns the requested voter, or else the responsive voter with the highest `matchIndex`. */
+/**
+ * Returns the server to hand leadership to: the requested voter or, if none was requested, the
+ * responsive voter with the highest `matchIndex`.
+ */
 function transferTarget(
   { id, configuration, leadership, settings }: ServerContext,
   event: EventOf<'TransferLeadership' | 'timer.heartbeat'>,

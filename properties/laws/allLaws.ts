@@ -15,7 +15,10 @@ import { raftLaws } from './raft/raftLaws.js';
 import { successorIsReady } from './raft/successorIsReady.js';
 import { electionSightings, leadershipSightings, logSightings } from './sightings.js';
 
-/** Returns the invariants that hold for any state machine, plus linearizability given a `model`. */
+/**
+ * Returns the invariants that hold for any state machine. If a `model` is given, they include
+ * linearizability with respect to it.
+ */
 export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
   return [
     ...raftLaws,
@@ -32,5 +35,7 @@ export function lawsFor(model?: Model<any, any, any>): readonly Law[] {
   ];
 }
 
-/** All invariants, for the simulator's built-in state machine, which keeps a running sum. */
+/**
+ * All invariants that apply to the simulator's built-in state machine, which keeps a running sum.
+ */
 export const allLaws: readonly Law[] = lawsFor(runningSum);

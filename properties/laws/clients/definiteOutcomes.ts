@@ -22,7 +22,7 @@ class DefiniteOutcomesWatch implements Watch {
   };
   /** The index at which each command was executed, keyed by each of its ids. */
   readonly #applied = new Map<string, number>();
-  /** The commands that were reported as not done, with the client that received the report. */
+  /** Maps each command that was reported as not done to the client that received the report. */
   readonly #notDone = new Map<string, number>();
   readonly #lastExecuted = new Map<ServerId, string>();
 

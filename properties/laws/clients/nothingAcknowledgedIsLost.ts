@@ -19,7 +19,10 @@ class NothingAcknowledgedIsLostWatch implements Watch {
   /** Terms of applied entries, by index. */
   readonly #terms: number[] = [];
   #newestTerm = 0;
-  /** The highest index acknowledged to a client, and (`since`) the cluster's highest term then. */
+  /**
+   * The highest index that was acknowledged to a client. `since` is the highest term in the cluster
+   * at the time of that acknowledgement.
+   */
   #acknowledged = { index: 0, since: 0 };
 
   applied(_server: ServerId, { entry }: Applied): undefined {
@@ -44,7 +47,7 @@ class NothingAcknowledgedIsLostWatch implements Watch {
     // A candidate of an older term may win late, and need not have the entry.
     if (index === 0 || currentTerm <= since) return undefined;
     this.sometimes['a leader was elected after an acknowledgement']++;
-    // By Log Matching, checking the last entry covers all earlier ones.
+    // By Log Matching, a log that has the last acknowledged entry also has all earlier ones.
     if (index < log.base.index || log.termAt(index) === this.#terms[index]) return undefined;
     return `${server} leads term ${currentTerm} without acknowledged entry ${index}`;
   }

@@ -69,9 +69,9 @@ function describeCommand(name: CommandId): string {
 }
 
 /**
- * With each command, a client sends the lowest sequence that it still waits for, and servers
- * discard the cached results below it (thesis §6.3). A client that acknowledged a pending request
- * could never learn its outcome.
+ * Checks that a client never acknowledges a pending request. With each command, a client sends the
+ * lowest sequence number that it still waits for, and servers discard the cached results below it
+ * (thesis §6.3). After such an acknowledgement, the client could never learn the request's outcome.
  */
 export const honestAcknowledgements: Law = {
   name: 'Honest Acknowledgements',

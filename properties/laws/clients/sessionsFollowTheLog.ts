@@ -9,7 +9,8 @@ import type { Entry, ServerId } from '../../../machines/entry.js';
 import type { Law, Watch } from '../../../sim/law.js';
 
 /**
- * The documented limit on a session's sequence numbers, counted from its first unacknowledged one.
+ * The documented maximum number of sequence numbers that a session may have in use, counted from
+ * its first unacknowledged one.
  */
 const requestsInFlightMax = 256;
 

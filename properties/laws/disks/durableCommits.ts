@@ -24,7 +24,7 @@ class DurableCommitsWatch implements Watch {
   readonly #disks = new DurableDisks();
   /** The terms of the committed entries, by index. */
   readonly #terms: number[] = [];
-  /** The voter sets under which the latest entry was committed. */
+  /** The voters at the time of the latest commit: one set, or two during joint consensus. */
   #voters: readonly (readonly ServerId[])[] = [];
   /** Servers from whose disks a fault has removed data. */
   readonly #damagedServers = new Set<ServerId>();
