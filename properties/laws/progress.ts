@@ -1,6 +1,7 @@
 /**
- * Progress: bounded liveness. Once no new faults occur and a majority is connected, a leader is
- * elected and commits within the schedule's quiet period of several election timeouts (§5.6).
+ * Checks that the cluster makes progress in bounded time. Once no new faults occur and a majority
+ * is connected, a leader must be elected and commit an entry within several election timeouts
+ * (§5.6).
  */
 import type { Law } from '../../sim/law.js';
 

@@ -3,22 +3,31 @@ import type { WalLimits } from '../../actors/store/wal/walLimits.js';
 import { maxOf } from '../../machines/arrays.js';
 import type { Schedule } from '../../sim/schedule.js';
 
-/** The quiet period before any extension, in ms. It equals ten election timeouts. */
+/**
+ * The basic time that a cluster without faults gets to make progress, in ms. It equals ten election
+ * timeouts.
+ */
 const quietMs = 4_000;
 /** Extra time for a follower that must catch up one entry at a time, in ms. */
 const catchUpMs = 12_000;
 /**
- * On slow disks, the quiet period is extended by the duration of this many fsyncs. An election and
- * its first commit take about ten fsyncs per attempt.
+ * On slow disks, a cluster gets extra time to make progress: as long as this many fsyncs take. An
+ * election and its first commit take about ten fsyncs per attempt.
  */
 const syncsMax = 50;
-/** The duration that stands for a permanent fault, in ms. It exceeds any quiet period. */
+/**
+ * The duration given to a fault that should never end, in ms. It is longer than any time that a
+ * cluster gets to make progress.
+ */
 export const lastingMs = 40_000;
 
 /** The parts of a schedule that determine the cluster's speed. */
 type SpeedFactors = Partial<Pick<Schedule, 'slowDisksMs' | 'settings'> & WalLimits>;
 
-/** Returns a schedule's quiet period in ms, or 0 if its disks are too slow to require progress. */
+/**
+ * Returns how long the cluster gets to make progress once the faults are over, in ms. Returns 0 if
+ * its disks are so slow that no progress is required.
+ */
 export function quietMsOf(schedule: SpeedFactors): number {
   const slowestMs = voteSaveMs(schedule);
   const timeoutMs = schedule.settings?.electionTimeoutMinMs ?? 200;
@@ -30,7 +39,8 @@ export function quietMsOf(schedule: SpeedFactors): number {
 
 /** Returns the time that the slowest disk may need to save a vote, in ms. */
 function voteSaveMs({ slowDisksMs = [], segmentRecordsMax }: SpeedFactors): number {
-  // Creating a segment before the write costs two more fsyncs.
+  // With a limit on records per segment, a write may first have to create a log segment, which
+  // costs two more fsyncs.
   return (segmentRecordsMax === undefined ? 1 : 3) * maxOf([0, ...slowDisksMs]);
 }
 

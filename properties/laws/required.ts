@@ -1,9 +1,10 @@
 /**
- * The "sometimes" assertions: situations that a campaign must reach. An invariant that held in runs
- * which never exercised it proves nothing. The strings are the keys of the invariants' counters.
+ * Lists the situations that must occur at least once in a campaign, which is a series of simulated
+ * runs. An invariant that held in runs which never exercised it proves nothing. The strings are the
+ * keys of the invariants' `sometimes` counters.
  */
 
-/** Situations that must occur in every campaign of a few hundred runs. */
+/** Situations that must occur at least once in any series of a few hundred simulated runs. */
 export const required: readonly string[] = [
   // elections
   'a leader was elected',
@@ -91,8 +92,8 @@ export const required: readonly string[] = [
 ];
 
 /**
- * Situations that occur once in several hundred runs. They are required only of campaigns with at
- * least `manyRuns` runs.
+ * Situations that occur only once in several hundred simulated runs. They are required only in a
+ * series of at least `manyRuns` runs.
  */
 export const requiredOfLongCampaigns: readonly string[] = [
   'recovery cut a torn batch off',
@@ -109,7 +110,7 @@ export const requiredOfLongCampaigns: readonly string[] = [
 ];
 export const manyRuns = 3_000;
 
-/** Returns the required situations that never occurred in a campaign of `runs` runs. */
+/** Returns the required situations that never occurred in a series of `runs` simulated runs. */
 export function missedIn(sometimes: Readonly<Record<string, number>>, runs = 0): readonly string[] {
   const situations = runs < manyRuns ? required : [...required, ...requiredOfLongCampaigns];
   return situations.filter((situation) => sometimes[situation] === 0);

@@ -192,7 +192,10 @@ class ElectionSightings implements Watch {
   /** The candidates of each term. */
   readonly #candidates = new Map<number, Set<ServerId>>();
   #newestLeaderTerm = 0;
-  /** The term of the last stale leader that was counted, so that it is counted only once. */
+  /**
+   * The term of the most recently counted stale leader. It is kept so that the same leader is not
+   * counted twice in a row.
+   */
   #deposedTerm = 0;
 
   step(server: ServerId, step: ServerStep): undefined {

@@ -3,7 +3,7 @@ import { type LoadItem, type Schedule, sessionClientsFrom } from '../../sim/sche
 
 type FaultWindow = Schedule['windows'][number];
 
-/** Three servers without faults. */
+/** A schedule with three servers, no faults and no client requests. */
 export const faultFree: Schedule<number> = {
   servers: 3,
   forMs: 2_600,
@@ -22,7 +22,10 @@ export function commandsEvery(startMs: number, endMs: number, everyMs: number): 
   }));
 }
 
-/** Like `commandsEvery`, but from five clients that have sessions. */
+/**
+ * Builds a load of one command every `everyMs`, from `startMs` until `endMs`. Five clients with
+ * sessions take turns sending them.
+ */
 export function sessionCommands(
   startMs: number,
   endMs: number,

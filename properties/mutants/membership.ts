@@ -8,7 +8,7 @@ import { commandsEvery, faultAt, faultFree } from './baseSchedule.js';
 import { type Mutant, provide } from './mutant.js';
 import { mutantSchedules } from './mutantSchedules.js';
 
-/** Three initial members and two spare servers. */
+/** A schedule with three initial members and two spare servers that can join later. */
 const withSpareServers: Schedule<number> = {
   ...faultFree,
   servers: 5,
@@ -16,7 +16,7 @@ const withSpareServers: Schedule<number> = {
   quietMs: 4_000,
 };
 
-/** The pinned (hand-written) schedules that expose the membership mutants. */
+/** The hand-written schedules that expose the injected membership bugs, by mutant id. */
 const memberSchedules: Readonly<Record<string, Schedule<number>>> = {
   /** A newly elected leader with a slow disk is asked to remove a member. */
   B42: {

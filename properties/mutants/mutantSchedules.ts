@@ -1,6 +1,6 @@
 /**
- * Pinned schedules, keyed by mutant id: hand-written for bugs that random search hits too rarely.
- * Each is played with several seeds, since the exact timing is still random.
+ * Hand-written schedules for bugs that random search hits too rarely, keyed by mutant id. Each is
+ * played with several seeds, since the exact timing is still random.
  */
 import type { Schedule } from '../../sim/schedule.js';
 import {

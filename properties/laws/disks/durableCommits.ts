@@ -57,7 +57,8 @@ class DurableCommitsWatch implements Watch {
 
   #onCommit(server: ServerId, { after }: ServerStep): string | undefined {
     const { commitIndex, log, configuration } = after.context;
-    // A deposed leader may commit late. Ignore its voters if a newer leader has committed more.
+    // A deposed leader may commit late. Keep the recorded voters if a newer leader has already
+    // committed further entries.
     if (commitIndex >= this.#terms.length) this.#voters = voterSetsOf(configuration);
     const isOwnDurable = this.#disks.of(server)!.holds(commitIndex, log.termAt(commitIndex)!);
     if (!isOwnDurable) this.sometimes['a leader committed before its own disk had it']++;

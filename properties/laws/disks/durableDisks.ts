@@ -10,14 +10,17 @@ import type { ServerId } from '../../../machines/entry.js';
 
 const noWrites: readonly Persist[] = [];
 
-/** Figure 2's persistent state. The log is represented by the terms of its entries. */
+/**
+ * A model of one server's persistent state (Figure 2). The log is represented by the terms of its
+ * entries.
+ */
 export class DurableDisk {
   currentTerm = 0;
   votedFor: ServerId | undefined;
   /** The index just before the log's first entry. A snapshot covers everything up to it. */
   baseIndex = 0;
   lastIndex = 0;
-  /** Terms by index, from `baseIndex` on. */
+  /** The term of each log entry by index, from `baseIndex` on. */
   readonly #terms: number[] = [0];
   /** The writes that have not been reported durable yet, in order. */
   pending: Persist[] = [];
@@ -112,7 +115,10 @@ export class DurableDisks {
     this.#damagedServers.add(server);
   }
 
-  /** Records the writes of a step. Returns the writes that the step reports as durable. */
+  /**
+   * Records the writes that a server starts in one step. Returns the earlier writes that the step's
+   * event reports as durable.
+   */
   step(server: ServerId, { event, before, after, effects }: ServerStep): readonly Persist[] {
     if (after.context.writeNumber !== before!.context.writeNumber) {
       const { pending } = this.#diskOf(server, before!.context);

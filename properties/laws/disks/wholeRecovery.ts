@@ -95,7 +95,8 @@ function countSurvivingWrites(expected: DurableDisk, state: RecoveredState): num
 /** Whether recovery from `disk` and the server's snapshot yields this starting state. */
 function recoversTo(disk: DurableDisk, { currentTerm, votedFor, log, snapshot }: RecoveredState) {
   const { base } = snapshot;
-  // A snapshot can reach the disk before its term does. The server has then not voted in that term.
+  // A snapshot can reach the disk before the server has saved the snapshot's term as its current
+  // term. In that case the server has not voted in that term.
   const isOfLaterTerm = base.term > disk.currentTerm;
   const term = isOfLaterTerm ? base.term : disk.currentTerm;
   if (currentTerm !== term) return false;

@@ -19,7 +19,7 @@ const retiredForGood: Law = {
 
 class RetiredWatch implements Watch {
   readonly sometimes = { 'a server was removed for good': 0 };
-  /** The retired ids in the latest committed configuration, which is at `#index`. */
+  /** The ids of all removed servers, according to the latest committed configuration. */
   #retired: readonly ServerId[] = [];
   #index = 0;
   /** The configuration that was checked most recently. */
@@ -47,8 +47,8 @@ class RetiredWatch implements Watch {
 }
 
 /**
- * Bounded liveness: an undisturbed cluster leaves its joint configuration, even if the leader
- * changes (§6). A change that waits for a learner to catch up may keep waiting.
+ * Checks that a cluster without faults leaves its joint configuration in bounded time, even if the
+ * leader changes (§6). A change that waits for a learner to catch up may keep waiting.
  */
 const changesEnd: Law = {
   name: 'Changes End',

@@ -80,7 +80,10 @@ class ConfigurationWatch implements Watch {
   }
 }
 
-/** Updates `indexes` for a write. Returns whether a configuration was added or removed. */
+/**
+ * Updates the indexes of a log's configuration entries to reflect a write. Returns whether a
+ * configuration entry was added or removed.
+ */
 function updateIndexes(indexes: number[], { base, entries }: Persist): boolean {
   const countBefore = indexes.length;
   if (base !== undefined) indexes.length = 0;

@@ -11,7 +11,9 @@ import type { Log } from '../../../machines/log.js';
 import type { Law, Watch } from '../../../sim/law.js';
 import { sameContent } from './logMatching.js';
 
-/** How many entries are compared with the copy at each step that changes a leader's log. */
+/**
+ * How many of a leader's entries are compared with a saved copy at each step that changes its log.
+ */
 const entriesPerStep = 32;
 
 export const leaderAppendOnly: Law = {
@@ -68,8 +70,8 @@ class LeaderAppendOnlyWatch implements Watch {
 }
 
 /**
- * Compares the log with the copy: its last entry, and up to `checksMax` others. Returns whether
- * they match.
+ * Whether the log still holds the copied entries. Only the copy's last entry and up to `checksMax`
+ * others are compared. Entries that the log has gained are added to the copy.
  */
 function matchesCopy(copy: LeaderLogCopy, log: Log, checksMax = log.length): boolean {
   const { entries } = copy;

@@ -29,7 +29,8 @@ export const leaderCompleteness: Law = {
           if (entryTerm !== undefined) committed[index] ??= { entryTerm, inTerm: currentTerm };
         }
         if (roleOf(after) !== 'leader' || roleOf(before!) === 'leader') return undefined;
-        // By Log Matching, checking the last entry covers all earlier ones.
+        // Find the last entry that was committed in an earlier term. By Log Matching, a log that
+        // has it also has all entries before it.
         let index = committed.length - 1;
         while (index > 0 && (committed[index]?.inTerm ?? currentTerm) >= currentTerm) index--;
         if (index <= 0) return undefined;

@@ -38,7 +38,8 @@ class LogMatchingWatch implements Watch {
     if (log === previousLog) return undefined;
     for (const effect of effects) {
       if (effect.type === 'restore') {
-        // The entries that are kept after a snapshot is installed must follow on from the snapshot.
+        // The first entry that is kept after a snapshot is installed must be a valid successor of
+        // the snapshot's last entry.
         const violation = this.#checkEntries(server, log, log.slice(log.firstIndex, 1));
         if (violation !== undefined) return violation;
       }

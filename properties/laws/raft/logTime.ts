@@ -1,4 +1,7 @@
-/** Log time, the only clock that state machines see, never decreases, even if wall clocks do. */
+/**
+ * Checks that entry timestamps never decrease along the log, even if wall clocks go back. These
+ * timestamps are the only clock that state machines see.
+ */
 import type { ServerStep } from '../../../actors/serverActor.js';
 import type { Law } from '../../../sim/law.js';
 

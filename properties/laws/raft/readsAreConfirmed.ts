@@ -27,7 +27,10 @@ interface LeaderMessage {
 /** A read that waits to be confirmed. */
 interface PendingRead {
   readonly atMs: number;
-  /** The cluster's commit index when the read arrived, and the latest term with a leader then. */
+  /**
+   * `committed` is the cluster's commit index when the read arrived. `electedTerm` is the latest
+   * term that had a leader at that time.
+   */
   readonly committed: number;
   readonly electedTerm: number;
 }
@@ -101,7 +104,8 @@ class ConfirmedReadsWatch implements Watch {
         if (event.term !== currentTerm || leadership === undefined || received?.term !== event.term)
           return;
         const { acknowledgedSentMs } = this.#leaderOf(server, currentTerm);
-        // A response cannot acknowledge more than the follower has received.
+        // A response cannot acknowledge a message that is newer than the last one that the follower
+        // received.
         const sentMs = Math.min(event.sentMs, received.sentMs);
         const latestMs = Math.max(acknowledgedSentMs.get(event.from) ?? 0, sentMs);
         acknowledgedSentMs.set(event.from, latestMs);

@@ -41,7 +41,8 @@ class SuccessorIsReadyWatch implements Watch {
       if (isComparable && successor.log.termAt(lastIndex) !== lastTerm) {
         return `${server} hands over to ${effect.to}, which does not have entry ${lastIndex}`;
       }
-      // The successor acknowledged the log in this term, so it must know the term.
+      // The target of TimeoutNow has acknowledged entries in this term, so its own term cannot be
+      // lower.
       if (successor.currentTerm < currentTerm) {
         return `${server} hands over to ${effect.to}, which does not know term ${currentTerm}`;
       }

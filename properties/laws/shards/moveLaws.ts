@@ -6,7 +6,7 @@ import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups
 /** Reads shard ownership from a group's state machine. */
 export interface ShardView {
   readonly shardCount: number;
-  /** Returns the shard status. The object is the same until the status changes. */
+  /** Returns the shard status. Repeated calls return the same object until the status changes. */
   statusOf(machine: StateMachine<any, any, any, any>): ShardStatus;
   /** Whether the state machine serves `shard` rather than redirecting clients. */
   serves(machine: StateMachine<any, any, any, any>, shard: number): boolean;
@@ -35,7 +35,10 @@ export class NewestStates {
   }
 }
 
-/** Safety of shard moves: in the groups' newest states, no shard is served twice or lost. */
+/**
+ * Returns the invariant that no shard is lost or served by two groups at once. It is checked on
+ * each group's newest state.
+ */
 export function oneOwner(view: ShardView): GroupsLaw {
   return {
     name: 'One Owner',
@@ -108,7 +111,10 @@ class OneOwner implements GroupsWatch {
   }
 }
 
-/** Convergence: undisturbed groups end up with exactly the shards that the newest plan assigns. */
+/**
+ * Returns the invariant that, once the faults are over, each group ends up with exactly the shards
+ * that the newest plan assigns to it.
+ */
 export function planComesTrue(view: ShardView): GroupsLaw {
   return {
     name: 'The Plan Comes True',
@@ -152,7 +158,9 @@ function difference(statuses: readonly (readonly [string, ShardStatus])[]): stri
 const rangeText = ({ first, last }: { readonly first: number; readonly last: number }) =>
   `${first}-${last}`;
 
-/** Liveness of shard moves: once the faults are over, every move completes or is aborted. */
+/**
+ * Returns the invariant that, once the faults are over, every shard move completes or is aborted.
+ */
 export function movesFinish(view: ShardView): GroupsLaw {
   return {
     name: 'Nobody Holds for Ever',

@@ -5,7 +5,7 @@
 import type { StateMachine } from '../../../actors/applying/stateMachine.js';
 import type { AppliedInGroup, GroupsLaw, GroupsWatch } from '../../../sim/groups/groupsLaw.js';
 
-/** How the atomicity invariant inspects the state of transactions. */
+/** The accessors through which the atomicity invariant reads the state of transactions. */
 export interface TransactionView {
   /** Returns, by transaction name, the number of steps applied in this group's shards. */
   doneIn(machine: StateMachine<any, any, any, any>): ReadonlyMap<string, number>;
