@@ -304,7 +304,9 @@ export const mutantSchedules: Readonly<Record<string, Schedule<number>>> = {
     ],
     load: [...commandsEvery(1_005, 1_150, 2), ...commandsEvery(1_500, 1_800, 20)],
   },
-  /** The successor does not receive TimeoutNow, while clients keep writing. */
+  /**
+   * The target of a leadership transfer does not receive TimeoutNow, while clients keep writing.
+   */
   B61: {
     ...faultFree,
     windows: [

@@ -29,16 +29,22 @@ export interface Detection extends Found {
 export interface MutantSearchResult {
   /** For each seed, the violation that was found, or undefined if there was none. */
   readonly catches: readonly (Detection | undefined)[];
-  /** The result of the pinned schedule, which is played only if no seed found a violation. */
+  /**
+   * The violation found by the mutant's hand-written schedule, which is played only if random
+   * search found none.
+   */
   readonly pinned: Found | undefined;
 }
 
 /** The invariant name under which an exception in the simulation is reported. */
 const exceptionLawName = 'Whole Runs';
-/** Number of seeds to try with a pinned schedule. */
+/** The number of seeds to try with a mutant's hand-written schedule. */
 const pinnedSeedCount = 40;
 
-/** Searches with each seed, then plays the pinned schedule if none found a violation. */
+/**
+ * Searches at random with each seed. If that finds no violation, plays the mutant's hand-written
+ * schedule.
+ */
 export function searchMutant(mutant: Mutant, options: MutantSearchOptions): MutantSearchResult {
   const catches = options.seeds.map((seed) => searchWithSeed(mutant, seed, options));
   const isFound = catches.some((detection) => detection !== undefined);
@@ -47,7 +53,10 @@ export function searchMutant(mutant: Mutant, options: MutantSearchOptions): Muta
   return { catches, pinned: pinned && shrink(mutant, pinned, options.shrinkRunsMax) };
 }
 
-/** Plays a case with the mutant active, and returns the violation. An exception counts as one. */
+/**
+ * Plays a case with the mutant active, and returns its first violation. An exception is also
+ * reported as a violation.
+ */
 export function violationWith(mutant: Mutant, testCase: Case): Violation | undefined {
   const { machine, searchSpace: space = singleClusterSpace } = mutant;
   try {
@@ -97,7 +106,7 @@ function shrink(mutant: Mutant, found: Found, shrinkRunsMax: number): Found {
   return { violation: findViolation(smallest)!, case: { schedule: smallest, seed } };
 }
 
-/** Plays the mutant's pinned schedule with successive seeds, until one finds a violation. */
+/** Plays the mutant's hand-written schedule with successive seeds, until one finds a violation. */
 export function playPinned(mutant: Mutant): Found | undefined {
   const { pinned: schedule } = mutant;
   if (schedule === undefined) return undefined;

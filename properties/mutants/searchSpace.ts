@@ -28,7 +28,7 @@ export const singleClusterSpace: SearchSpace = {
 
 /** The search space of several groups that move shards between them. */
 export const shardMoveSpace: SearchSpace = {
-  // The cast is safe: playing and shrinking never inspect the commands.
+  // The cast is safe because the code that plays and shrinks schedules never inspects the commands.
   schedules: shardSchedules() as Schedules<unknown> as Schedules,
   play: (testCase, machine) => playShards(testCase as ShardsCase, { machine }),
 };

@@ -6,7 +6,10 @@
 export interface TextChange {
   /** The path of the source file, such as `machines/quorum.ts`. */
   readonly file: string;
-  /** The text to replace. It must not contain types, since the compiler removes them. */
+  /**
+   * The text to replace. It must not contain type annotations, since it must also match the
+   * compiler's output.
+   */
   readonly find: string;
   readonly replace: string;
 }

@@ -65,15 +65,15 @@ function mutant(
 }
 
 /**
- * A mutant that only the random search detects, because exposing it needs the passage of time or
- * more groups than the exhaustive test has.
+ * Builds a mutant that only the random search detects, because its bug needs the passage of time or
+ * more groups than the exhaustive unit test has.
  */
 function searchOnlyMutant(...args: Parameters<typeof mutant>): Mutant {
   const { unitTest: _none, ...rest } = mutant(...args);
   return rest;
 }
 
-/** A mutant of read-only transactions, which have an exhaustive test of their own. */
+/** Builds a mutant of read-only transactions, which have an exhaustive test of their own. */
 function readMutant(id: string, bug: string, text: TextChange): Mutant {
   const readTest = 'services/transactions/readTransaction.test.ts';
   return { ...mutant(id, bug, [serializable], text), unitTest: readTest };

@@ -69,8 +69,8 @@ export interface Search<C = number, R = unknown> extends ScheduleOptions<C> {
    */
   readonly reportDirectory?: string;
   /**
-   * A failing run is continued in alternative ways from 60 points in time. This is the number of
-   * continuations per point (default 5); 0 disables them. The report page shows how many fail.
+   * How many alternative continuations of a failing run are played from each of 60 points in time
+   * (default 5; 0 disables them). The report page shows how many of them fail.
    */
   readonly reportFutures?: number;
   /**
@@ -99,7 +99,10 @@ export interface SearchResult<C = number> {
   readonly found: Failure<C> | undefined;
   /** For each situation that exercises an invariant, how often it occurred. */
   readonly sometimes: Readonly<Record<string, number>>;
-  /** The required situations that never occurred. Their invariants were not exercised. */
+  /**
+   * The situations that a search is required to reach but that never occurred. The invariants that
+   * they exercise were therefore not tested.
+   */
   readonly missed: readonly string[];
   /** For each kind of fault, how often it was injected and how often it had an effect. */
   readonly faults: Campaign['faults'];
@@ -187,7 +190,10 @@ function recordFailure<C, R>(options: Search<C, R>, { case: testCase }: Found<C>
   return film({ ...testCase, stateMachine, model, machine, laws });
 }
 
-/** Runs alternative continuations of a failing case from many points in time. */
+/**
+ * Replays a failing case up to many points in time, and continues it from each point in several
+ * alternative ways.
+ */
 function runContinuations<C, R>(
   options: Search<C, R>,
   { case: testCase }: Found<C>,

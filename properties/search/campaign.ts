@@ -23,8 +23,8 @@ export interface CampaignOptions<C> {
   /** The campaign's seed (default 1). */
   readonly seed?: number;
   /**
-   * Selects a share of the campaign: only runs whose number modulo `of` equals `index` are played.
-   * Run numbers start at 0.
+   * Selects one part of a campaign that is split into `of` parts: only runs whose number modulo
+   * `of` equals `index` are played. Run numbers start at 0.
    */
   readonly shard?: { readonly index: number; readonly of: number };
   /** Maximum number of failures to shrink and keep (default 3). The earliest are kept. */
@@ -59,7 +59,7 @@ export interface Campaign<C = number> {
   readonly faults: Readonly<Record<string, FaultCount>>;
   /** For each situation that exercises an invariant, how often it occurred. */
   readonly sometimes: Readonly<Record<string, number>>;
-  /** The required situations that never occurred. */
+  /** The situations that a campaign is required to reach but that never occurred. */
   readonly missed: readonly string[];
   /** Transition coverage of the statecharts. */
   readonly transitions: Transitions;

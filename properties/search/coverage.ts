@@ -10,8 +10,8 @@ import { TransitionCounter, type Transitions } from './transitionCounter.js';
 import { assertCovered, unreachableLines } from './unreachable.js';
 
 /**
- * Transitions that occur in at most one run in 200, so that a random campaign may miss them. Each
- * has a targeted schedule that reaches it.
+ * Transitions that occur in at most one run in 200, so that random runs may miss them. Each has a
+ * hand-written schedule that reaches it.
  */
 export const rareTransitions: readonly string[] = [
   'follower: AppendEntriesRequest line 3',
@@ -50,7 +50,7 @@ export function assertCampaignCovered(campaign: {
   assertCovered(transitions, runs < runsToCover ? transitions.untaken : rareTransitions);
 }
 
-/** The result of playing a targeted schedule. */
+/** The result of playing a schedule that was written to reach one transition. */
 export interface TargetedResult {
   /** The first seed with which the transition is taken, or undefined if there is none. */
   readonly seed: number | undefined;

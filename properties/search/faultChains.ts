@@ -18,9 +18,12 @@ export interface FaultChain<C> {
 interface ChainLink<C> {
   readonly sketch: Omit<FaultSketch, 'at' | 'dur' | 'when'>;
   readonly dur: number;
-  /** Whether `gapMs` counts from the beginning or the end of the previous link. */
+  /** Whether `gapMs` counts from the beginning or the end of the previous fault in the chain. */
   readonly follows: 'beginning' | 'end';
-  /** Offset of this link's start from the point that `follows` selects, in ms. May be negative. */
+  /**
+   * The offset of this fault's start from the previous fault's beginning or end, in ms. It may be
+   * negative.
+   */
   readonly gapMs: number;
   readonly commands: readonly C[];
   /** The one client that sends all commands, so that they keep going to the same leader. */
@@ -30,7 +33,9 @@ interface ChainLink<C> {
   readonly reads: readonly unknown[];
 }
 
-/** Preferred fault targets: the leader, its successor, and the servers that they depend on. */
+/**
+ * The preferred targets of faults: the leader, its successor, and the servers that they depend on.
+ */
 const keyTargets: readonly Target[] = [
   'leader',
   'elected',

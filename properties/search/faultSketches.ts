@@ -14,7 +14,8 @@ import {
 } from '../../sim/faults/fault.js';
 
 /**
- * Generates a time. Half of all times lie just after a multiple of 250 ms, so that faults overlap.
+ * Generates a start time for a fault, in ms. Half of all times lie just after a multiple of 250 ms,
+ * so that faults overlap.
  */
 export function arbitraryTime(forMs: number): fc.Arbitrary<number> {
   const quarter = fc.tuple(fc.nat(Math.floor(forMs / 250)), fc.nat(30));
@@ -35,7 +36,10 @@ export function isSketched(kind: FaultKind): kind is SketchedKind {
   return kind !== 'change' && kind !== 'rejoin' && kind !== 'damageSnapshot';
 }
 
-/** Random parameters for a fault whose kind is not yet known. `kind` indexes the run's kinds. */
+/**
+ * Random parameters for a fault whose kind is not yet known. `kind` is an index into the list of
+ * fault kinds that the run enables.
+ */
 export interface FaultSketch {
   readonly at: number;
   readonly dur: number;
@@ -61,7 +65,8 @@ export function arbitrarySketch(forMs: number): fc.Arbitrary<FaultSketch> {
 }
 
 /**
- * Generates a fault's target, weighted toward the leader and servers at critical protocol steps.
+ * Generates the server that a fault hits. It prefers the leader and servers that are at a critical
+ * step of the protocol.
  */
 export function arbitraryTarget(): fc.Arbitrary<Target> {
   const otherTargets = ['upToDate', 'onlyUpToDate', 'follower', 'candidate'] as const;

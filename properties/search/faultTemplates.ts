@@ -99,7 +99,8 @@ function abortedTransfer<C>(at: fc.Arbitrary<number>, { command, query }: Reques
             during(at + laterMs, 400, { kind: laterFault, server: 'leader' }),
           ],
           load: [
-            // These commands make the successor's log lag just when the leader chooses it.
+            // These commands make the transfer target's log lag behind just when the leader chooses
+            // that server.
             ...commandsOf(at - 1, 0.25, commands.slice(0, 4)),
             ...commandsOf(at + 50, Math.floor(1_200 / commands.length), commands.slice(4)),
             ...readsOf<C>(at + 100, Math.floor(1_200 / queries.length), queries),
@@ -131,7 +132,7 @@ function timeoutNowBlocker(): fc.Arbitrary<Fault> {
 /** Default length of a run, in virtual ms. */
 export const forMsDefault = 4_000;
 
-/** The subset of `ScheduleOptions` that templates respect. */
+/** The subset of `ScheduleOptions` that applies to schedules built from a fault template. */
 interface TemplateOptions<C> {
   readonly command?: fc.Arbitrary<C>;
   readonly query?: fc.Arbitrary<unknown>;
@@ -176,12 +177,15 @@ export function arbitraryTemplate<C>(options: TemplateOptions<C>): fc.Arbitrary<
     { arbitrary: abortedTransfer(at, generators), weight: 3 },
     { arbitrary: crashesAtRotation(at, generators), weight: 3 },
     { arbitrary: longBacklog(at, generators), weight: 3 },
-    // This alternative is drawn more often, because it stands for many targeted schedules.
+    // This alternative has a higher weight, because it picks from many hand-written schedules.
     { arbitrary: targetedTemplate(command), weight: 4 },
   );
 }
 
-/** Picks a targeted schedule. If `command` is given, it replaces the numeric commands. */
+/**
+ * Picks one of the hand-written schedules that reach rare transitions. If `command` is given, it
+ * generates replacements for the schedule's numeric commands.
+ */
 function targetedTemplate<C>(command: fc.Arbitrary<C> | undefined): fc.Arbitrary<FaultTemplate<C>> {
   const schedule = fc.constantFrom(...Object.values(targetedSchedules)).map(clampFaults);
   if (command === undefined)
@@ -251,7 +255,10 @@ export function arrayOf<T>(
   return fc.array(element, { minLength, maxLength, size: 'max' });
 }
 
-/** Servers crash just when their log rotates to a new segment or deletes an old one. */
+/**
+ * Generates a scenario in which servers crash just when their log starts a new segment or deletes
+ * an old one.
+ */
 function crashesAtRotation<C>(at: fc.Arbitrary<number>, { command }: RequestGenerators<C>) {
   const crash = fc.record({
     kind: fc.constantFrom(...(['crash', 'crash', 'kill', 'stall'] as const)),
@@ -339,7 +346,7 @@ function longBacklog<C>(at: fc.Arbitrary<number>, { command, query }: RequestGen
     });
 }
 
-/** A fault that hits a server while it has a backlog of entries to apply. */
+/** Generates a fault that hits a server while it has a backlog of entries to apply. */
 function backlogFault() {
   return fc.record({
     kind: fc.constantFrom(

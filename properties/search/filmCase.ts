@@ -15,7 +15,9 @@ export interface FilmCaseOptions extends Omit<PlayOptions, 'onEvent'> {
   readonly guards?: boolean | undefined;
 }
 
-/** Plays one case like `play`, and records everything that the run page shows. */
+/**
+ * Plays one case like `play`, and records everything needed for the HTML page that shows the run.
+ */
 export function filmCase(
   testCase: Case,
   { laws = allLaws, ...options }: FilmCaseOptions = {},

@@ -7,13 +7,16 @@ import type { FaultKind, FaultWindow } from '../../sim/faults/fault.js';
 import type { Schedule } from '../../sim/schedule.js';
 import { arbitraryTarget, arbitraryTime } from './faultSketches.js';
 
-/** Cluster sizes, including spare servers. Most allow several changes. */
+/**
+ * The cluster sizes to choose from, including spare servers. Most are large enough for several
+ * membership changes.
+ */
 const sizes = [7, 7, 7, 6, 5, 5, 4, 3, 2, 1] as const;
 
 interface ChangeSketch {
   readonly at: number;
   readonly dur: number;
-  /** Number of servers that leave, and that join. */
+  /** How many servers leave the cluster, and how many join it. */
   readonly leaveCount: number;
   readonly joinCount: number;
   /** Index of the first member that leaves. */
@@ -72,7 +75,7 @@ function changeSketch(forMs: number): fc.Arbitrary<ChangeSketch> {
   });
 }
 
-/** A server returns under its old id with a new data folder. */
+/** Generates a fault in which a server returns under its old id with a new data folder. */
 function rejoinWindow(forMs: number): fc.Arbitrary<FaultWindow> {
   return fc.record({
     at: arbitraryTime(forMs),

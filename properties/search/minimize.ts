@@ -71,7 +71,10 @@ function truncateAt<C>(schedule: Schedule<C>, at: number): Schedule<C> {
   };
 }
 
-/** Tries removing each half, each quarter, and so on down to single elements. */
+/**
+ * Shrinks a list by trying to remove each half, then each quarter, and so on down to single
+ * elements.
+ */
 function removeElements<T>(
   list: () => readonly T[],
   tryCandidate: (rest: readonly T[]) => boolean,
@@ -118,7 +121,10 @@ function defaultFor(name: keyof typeof defaults): Partial<typeof defaults> {
   return { [name]: defaults[name] };
 }
 
-/** Settings depend on each other, so removing one can make the rest invalid. */
+/**
+ * Whether a schedule's settings are valid. Settings depend on each other, so removing one can make
+ * the rest invalid.
+ */
 function isPlayable<C>({ settings }: Partial<Schedule<C>>): boolean {
   return settings === undefined || settingsFlaw({ ...defaultSettings, ...settings }) === undefined;
 }

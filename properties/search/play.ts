@@ -34,7 +34,7 @@ export function play(testCase: Case, { laws = allLaws, ...machines }: PlayOption
   return playOn(runningSum, testCase, { laws, ...machines });
 }
 
-/** Like `play`, with a custom state machine. */
+/** Plays one case on the given state machine, to its end or to the first violation. */
 export function playOn<C, R>(
   stateMachine: MakeStateMachine<C, R, any, any>,
   { schedule, seed }: Case<C>,
@@ -49,7 +49,10 @@ export interface TracedRun {
   readonly servers: readonly string[];
 }
 
-/** Like `play`, and also returns the trace. Stops at the virtual time `until` (ms), if given. */
+/**
+ * Plays one case and returns the run with its trace of events. Stops at the virtual time `until`
+ * (ms), if given.
+ */
 export function playForTrace(
   { schedule, seed }: Case,
   options: PlayOptions & { readonly until?: number | undefined; readonly guards?: boolean } = {},

@@ -18,7 +18,7 @@ export const fastTimeouts: Partial<Settings> = {
 /** Settings with which a follower that lags even slightly must catch up from a snapshot. */
 export const snapshotsOnly: Partial<Settings> = { snapshotAfterEntries: 1, trailingEntriesMax: 0 };
 
-/** A duration that outlasts every targeted schedule, in ms. */
+/** A fault duration that is longer than every hand-written schedule that uses it, in ms. */
 export const untilEndMs = 5_000;
 
 /** A fault that starts at `at` and lasts for `dur` ms. */
@@ -51,7 +51,10 @@ export function campaignsFirst(at: number, server: number, dur: number): FaultWi
   return faultFrom(at, { kind: 'impatient', server }, dur);
 }
 
-/** Makes the first server the leader: it restarts with the shortest election timeout. */
+/**
+ * Faults that make the first server the leader, by restarting it with the shortest election
+ * timeout.
+ */
 export const firstLeads = [
   campaignsFirst(0, 0, 200),
   faultFrom(0, { kind: 'kill', server: 0 }, 1),
