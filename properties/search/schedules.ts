@@ -56,15 +56,24 @@ export function always<C>(schedule: Schedule<C>): Schedules<C> {
 /** The default fault kinds: those under which every invariant must hold. */
 export const faultKinds: readonly FaultKind[] = survivableKinds;
 
-/** Kinds that destroy durable state. Most runs have none, so that a quorum survives to the end. */
+/**
+ * The fault kinds that destroy durable state. Most runs have none of them, so that a quorum
+ * survives to the end.
+ */
 const destructiveKinds: ReadonlySet<FaultKind> = new Set(
   faultKinds.filter((kind) => faultRules[kind].destroysStateOf !== undefined),
 );
 
-/** Cluster sizes, weighted toward those used in practice. */
+/**
+ * The cluster sizes to choose from. The sizes that are common in practice are repeated, so that
+ * they are drawn more often.
+ */
 const sizes = [3, 3, 3, 3, 5, 5, 5, 5, 1, 2, 4, 6, 7] as const;
 
-/** Kinds that may be permanent: the cluster must make progress while they are active. */
+/**
+ * The fault kinds that may last forever. The cluster must make progress even while such a fault is
+ * active.
+ */
 const lastingKinds = [
   ...(['deafen', 'mute', 'isolate', 'flap', 'clog', 'slowLink', 'bridge', 'ring'] as const),
   ...(['crash', 'kill', 'pause', 'impatient', 'drift', 'strobe'] as const),
@@ -88,7 +97,10 @@ const classicKinds: readonly FaultKind[] = [
   ...(['isolate', 'crash', 'partition', 'deafen', 'mute', 'pause'] as const),
 ];
 
-/** Picks a run's fault kinds. Usually only a few, because many at once keep a run shallow. */
+/**
+ * Picks the fault kinds for one run. It usually picks only a few, because under many at once the
+ * cluster gets too little done to reach interesting states.
+ */
 function arbitraryKinds(all: readonly FaultKind[]): fc.Arbitrary<readonly SketchedKind[]> {
   const faults = all.filter(isSketched);
   if (faults.length === 0) return fc.constant([]);
@@ -112,7 +124,10 @@ function arbitraryKinds(all: readonly FaultKind[]): fc.Arbitrary<readonly Sketch
   );
 }
 
-/** The random parts of a run, before its sketches are turned into faults. */
+/**
+ * The randomly drawn parts of a schedule, before the fault parameters are turned into concrete
+ * faults.
+ */
 interface Draft<C> {
   readonly kinds: readonly SketchedKind[];
   readonly windows: readonly FaultSketch[];
@@ -159,7 +174,8 @@ function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
         maxLength: Math.min(2, options.loadMax ?? 2),
         size: 'max',
       }),
-      // Generated last: an earlier position would change the schedule that each seed produces.
+      // These fields must stay last, because moving them would change the schedule that each seed
+      // produces.
       fewRecords: fc.nat(11).map((drawn) => fewRecords[11 - drawn] ?? {}),
       areAllSlow: fc.nat(11).map((drawn) => drawn === 11),
     })
@@ -192,7 +208,10 @@ function randomSchedule<C>(options: ScheduleOptions<C>): Schedules<C> {
     });
 }
 
-/** Disks so slow that saving a vote takes about one election timeout. */
+/**
+ * Returns the schedule fields that make every disk so slow that saving a vote takes about one
+ * election timeout.
+ */
 function slowDisks(servers: number): Pick<Schedule, 'slowDisksMs'> {
   return { slowDisksMs: Array.from({ length: servers }, () => 250) };
 }
@@ -204,7 +223,10 @@ function assertKinds(kinds: readonly string[]): void {
   throw new TypeError(`unknown fault kind "${unknown}"; the kinds are ${knownKinds.join(', ')}`);
 }
 
-/** Generates either many independent faults, or one or two fault chains and few other faults. */
+/**
+ * Generates a run's faults and client requests. The faults are either many independent ones, or a
+ * few independent ones plus one or two chains of faults that are timed relative to each other.
+ */
 function faultsAndLoad<C>(options: ScheduleOptions<C>, forMs: number) {
   const { windowsMax = 24, loadMax = 60, query = fc.constant(undefined) } = options;
   const command = options.command ?? (fc.nat(1_000) as fc.Arbitrary<unknown> as fc.Arbitrary<C>);
@@ -242,7 +264,10 @@ function windowsOf<C>(
   ];
 }
 
-/** The faults of a harsh run: constant reordering and replay, and frequent leadership transfers. */
+/**
+ * Returns the faults for an especially hostile run: constant reordering and replay of messages, and
+ * frequent leadership transfers.
+ */
 function harshWindows(forMs: number): FaultWindow[] {
   const transfers = Array.from({ length: Math.floor(forMs / 250) }, (_, n) => ({
     at: 250 * (n + 1),
@@ -256,14 +281,20 @@ function harshWindows(forMs: number): FaultWindow[] {
   ];
 }
 
-/** In a harsh run, followers catch up only through snapshots, sent in tiny chunks. */
+/**
+ * The settings for an especially hostile run: followers catch up only through snapshots, which are
+ * sent in tiny chunks.
+ */
 const harshSettings: Partial<Settings> = {
   snapshotAfterEntries: 1,
   trailingEntriesMax: 0,
   chunkBytesMax: 50,
 };
 
-/** Client variants: a small request window, a short retry timeout, or a short session lifetime. */
+/**
+ * Alternative client settings: a small request window, a short retry timeout, or a short session
+ * lifetime.
+ */
 const clientVariants: readonly Partial<ClientSettings>[] = [
   { requestsInFlightMax: 1 },
   { unansweredMax: 2 },
@@ -271,7 +302,10 @@ const clientVariants: readonly Partial<ClientSettings>[] = [
   { sessionUnusedMs: 100 },
 ];
 
-/** Segments of one or three records, so that the log rotates constantly. */
+/**
+ * Limits that allow only one or three records per log segment, so that the log constantly starts
+ * new segments.
+ */
 const fewRecords: readonly WalLimits[] = [
   { segmentBytes: 2_048, segmentRecordsMax: 1 },
   { segmentBytes: 2_048, segmentRecordsMax: 1 },
@@ -306,8 +340,9 @@ function clientRequest<C>(
 }
 
 /**
- * Generates settings for swarm testing. Few runs get the production values: most have one entry per
- * message, a window of one, frequent snapshots, tiny chunks, or a narrow election timeout range.
+ * Generates random protocol settings for each run (swarm testing). Few runs get the production
+ * values. Most have one entry per message, one message in flight, frequent snapshots, tiny chunks,
+ * or a narrow election timeout range.
  */
 function swarmSettings(): fc.Arbitrary<Partial<Settings>> {
   return fc

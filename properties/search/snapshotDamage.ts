@@ -9,7 +9,7 @@ import { lastingMs, quietMsOf } from '../laws/quietTime.js';
 import { faultFrom, isolated, snapshotsOnly } from './scheduleBuilders.js';
 
 interface DamageSketch {
-  /** The start of the outage, in percent of the run. */
+  /** When a follower's outage starts, as a percentage of the run's length. */
   readonly atPercent: number;
   readonly outageMs: number;
   readonly server: Target;
@@ -32,7 +32,7 @@ export function withSnapshotDamage<C>(
     isTransferred: fc.boolean(),
     isFollowerNeeded: fc.boolean(),
   });
-  // The base schedule is drawn first, so it does not depend on these draws.
+  // The base schedule is drawn first, so that the random choices for the damage do not change it.
   return fc.tuple(baseSchedules, fc.nat(23), sketch).map(([schedule, roll, drawn]) => {
     const isDamaged = roll === 11 || faults.length === 1;
     return isDamaged ? addDamage(schedule, drawn, faults) : schedule;
@@ -48,7 +48,8 @@ function addDamage<C>(
   const at = Math.floor((forMs * atPercent) / 100);
   const returnMs = at + outageMs;
   const fault = { kind: 'damageSnapshot', server } as const;
-  // Without an outage, only a slow follower needs a snapshot, so the damage waits for a transfer.
+  // Without an outage, only a slow follower needs a snapshot, so the damage is delayed until a
+  // snapshot is being sent.
   const hasOutage = faults.includes('isolate');
   const damage: FaultWindow = hasOutage
     ? faultFrom(server === 'snapshotter' ? at : returnMs - 30, fault, 1)

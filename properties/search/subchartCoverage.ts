@@ -66,8 +66,9 @@ function installationTransition(
 }
 
 /**
- * Returns the transitions between two states of a follower's progress. One step can take several,
- * for example when the leader receives a response and then sends.
+ * Returns the names of the statechart transitions that lead from one value of a follower's
+ * `Progress` to the next. One step can take several, for example when the leader receives a
+ * response and then sends entries.
  */
 function progressTransitions(previous: Progress, current: Progress): string[] {
   const transitions: string[] = [];

@@ -70,8 +70,8 @@ function lateRequest(lateMs: number, ...extraWindows: readonly FaultWindow[]): S
 }
 
 /**
- * Like `lateRequest`, but the first server is a candidate whose votes are lost. The second server,
- * having voted for it, campaigns in the next term.
+ * Delays the first server's requests to the third, while the first server is a candidate whose
+ * votes are lost. The second server, having voted for it, campaigns in the next term.
  */
 function lateRequestOfCandidate(...extraWindows: readonly FaultWindow[]): Schedule<number> {
   const secondCampaigns = [campaignsFirst(150, 1, 300), slowLink(400, 1, 0)];
@@ -116,7 +116,8 @@ const firstCampaigns = [
 
 /**
  * A follower with delayed disk callbacks gets the first chunk of a snapshot, and then a newer
- * snapshot from another leader. The newer snapshot is smaller: its sum has eight digits fewer.
+ * snapshot from another leader. The newer snapshot is smaller, because the running sum that it
+ * stores has eight fewer digits.
  */
 function slowDiskCallbacks(chunkBytesMax: number): Schedule<number> {
   const windows = [
@@ -137,7 +138,7 @@ function slowDiskCallbacks(chunkBytesMax: number): Schedule<number> {
 
 /**
  * A slow disk is still storing a snapshot when a new leader's snapshot arrives. The newer snapshot
- * is larger: its sum has eight digits more.
+ * is larger, because the running sum that it stores has eight more digits.
  */
 function slowSnapshotCommit(chunkBytesMax: number): Schedule<number> {
   const windows = [
@@ -193,15 +194,15 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   'candidate: InstallSnapshotResponse line 2': snapshotStorm,
 
   'leader: PreVoteResponse line 1': lateRequest(400),
-  // The newer term has no leader. The response to the delayed pre-vote request is lost, but the
-  // response to the delayed vote request arrives.
+  // No leader is elected in the newer term. The response to the delayed pre-vote request is lost,
+  // but the response to the delayed vote request arrives.
   'leader: RequestVoteResponse line 1': lateRequest(
     400,
     dropMessages(300, 'RequestVoteResponse', 300),
     dropMessages(530, 'PreVoteResponse'),
   ),
-  // Like the previous schedule, but the leader has lost its quorum and stepped down before the
-  // response arrives.
+  // A vote response from a newer term arrives only after the leader has lost its quorum and stepped
+  // down.
   'follower: RequestVoteResponse line 1': lateRequest(
     600,
     dropMessages(300, 'RequestVoteResponse', 500),
@@ -255,7 +256,8 @@ export const targetedSchedules: Readonly<Record<string, Schedule<number>>> = {
   // The first server's votes are lost. The second is elected in the next term, and its first
   // message to reach the first server is an AppendEntries.
   'candidate: AppendEntriesRequest line 1': threeServerSchedule(700, secondIsElected(23)),
-  // Like the previous schedule, but the new leader has compacted its log and must send a snapshot.
+  // The second server is elected while the first is a candidate. It has compacted its log, so it
+  // must send the first server a snapshot.
   'candidate: InstallSnapshotRequest line 1': threeServerSchedule(
     700,
     [...secondIsElected(32), faultFrom(424, { kind: 'slowDisk', server: 1, extraMs: 15 })],

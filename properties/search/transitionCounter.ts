@@ -40,7 +40,7 @@ export class TransitionCounter {
     const systems = new WeakSet<object>();
     const overrides: Partial<AnyStateMachine> & TransitionListener = {
       onTransition: (transition) => record([transition as AnyTransitionDefinition]),
-      // Eventless transitions are reported only by XState's inspection events.
+      // XState reports eventless transitions only through inspection events, so subscribe to those.
       getInitialSnapshot(this: AnyStateMachine, scope: AnyActorScope, input) {
         if (!systems.has(scope.system)) {
           systems.add(scope.system);

@@ -7,8 +7,8 @@ import { ExpectedValues, writeKeys } from './lab/workload.js';
 import type { ShardScenario } from './shardScenario.js';
 
 /**
- * Storage limit: three replicas of thirty 1,000-byte values, plus allowances for logs and migrating
- * data.
+ * The most that all groups together may store, in bytes: three replicas of thirty 1,000-byte
+ * values, plus allowances for logs and migrating data.
  */
 const storedBytesMax = 3 * ((30 - 3) * 1_000 + 2 * 3 * 1_000 + 6_000);
 

@@ -1,4 +1,4 @@
-/** Scenarios in which groups join, leave and fail, with and without load (rows S1 to S11). */
+/** Scenarios S1 to S11, in which groups join, leave and fail, with and without client requests. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import { evenKeys, ShardClerks } from './lab/shardClerks.js';

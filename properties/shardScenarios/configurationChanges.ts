@@ -1,4 +1,4 @@
-/** Scenarios for the shard controller alone (rows C1 to C10). */
+/** Scenarios C1 to C10, which test the shard controller alone. */
 
 import { maxOf, minOf } from '../../machines/arrays.js';
 import { countShardsByGroup, ownerOf } from '../../services/shardable/shardRanges.js';
@@ -92,8 +92,8 @@ export const concurrentChanges: ShardScenario = {
 };
 
 /**
- * Shards move only to joining groups and from leaving ones. The scenario uses every slot as a
- * shard, because with ten shards and ten groups nothing would move.
+ * Shards move only to joining groups or from leaving ones. The scenario uses the default of 16,384
+ * shards, because with ten shards and ten groups nothing would move.
  */
 export const minimalTransfer: ShardScenario = {
   row: 'C5',

@@ -1,4 +1,7 @@
-/** Scenarios in which the controller fails or is partitioned during a change (rows 5B1 to 5C7). */
+/**
+ * Scenarios 5B1 to 5C7, in which the controller fails or is partitioned during a change of the
+ * shard plan.
+ */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';

@@ -1,4 +1,4 @@
-/** Scenarios for a store with sixty keys over one or many groups (rows 5A1 to 5A14). */
+/** Scenarios 5A1 to 5A14, which test a store with sixty keys spread over one or many groups. */
 import { labElectionTimeoutMs } from '../../sim/scenarios/lab/lab.js';
 import { assertThat } from '../../sim/scenarios/lab/scenarioFailed.js';
 import type { Task } from '../../sim/scenarios/lab/task.js';

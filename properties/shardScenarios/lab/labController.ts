@@ -40,7 +40,10 @@ export interface PlannerAdapter {
 
 const address = { machine: 'shards', key: 'plan' } as const;
 
-/** A standalone controller that replicates the `shards` statechart, as in the labs. */
+/**
+ * The adapter for a plan that is held by a separate controller cluster, as in the MIT labs. That
+ * cluster replicates the `shards` statechart.
+ */
 export const standaloneController: PlannerAdapter = {
   codec: jsonCodec,
   commandOf: (event) => ({ ...address, event }),
@@ -53,7 +56,10 @@ export const standaloneController: PlannerAdapter = {
   },
 };
 
-/** The first group's log holds the plan, which is the default without a controller. */
+/**
+ * The adapter for a plan that is held in the first group's log, which is the default without a
+ * controller.
+ */
 export const firstGroupPlanner: PlannerAdapter = {
   codec: bytesCodec,
   commandOf: (event) => slotCodec.order({ order: 'plan', event }),
@@ -113,7 +119,10 @@ export class LabController {
   }
 }
 
-/** Timeout for a group's status, in ms. A group that exceeds it counts as not matching the plan. */
+/**
+ * The timeout for querying a group's shard status, in ms. A group that does not answer in time
+ * counts as not matching the plan.
+ */
 const statusTimeoutMs = 500;
 const pollMs = 20;
 

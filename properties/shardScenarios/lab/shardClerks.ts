@@ -47,7 +47,7 @@ function parseReply(reply: string): KvValue {
   return reply.startsWith('$') ? reply.slice(1) : null;
 }
 
-/** The read timeout, in ms, after which a clerk reloads the plan. */
+/** How long a client waits for a read before it reloads the shard plan, in ms. */
 const readTimeoutMs = 500;
 /** The delay before a retry or before following a redirect, in ms. */
 const retryDelayMs = 5;
@@ -70,7 +70,10 @@ export class ShardClerks {
     return clerkOf((input) => this.history.record(client, input, router.send(input)));
   }
 
-  /** A clerk that sends all requests to one group, and retries until that group serves them. */
+  /**
+   * Creates a client that sends all requests to one group, and retries until that group serves
+   * them.
+   */
   pinnedClerk(group: number): Clerk {
     const client = this.#clerkCount++;
     const router = new ClerkRouter(this.#lab, groupName(group));

@@ -212,7 +212,8 @@ function groupMachine(
   isFirst: boolean,
   link: ReturnType<GroupLinks['connect']>,
 ): StateMachine<Uint8Array, Uint8Array, Uint8Array, Uint8Array> {
-  // The link returns a synchronous promise, which otherwise behaves like a native one.
+  // The cast is safe: the link returns a promise that runs its callbacks synchronously, but
+  // otherwise behaves like a native one.
   const execute = link as unknown as (group: string, command: Uint8Array) => Promise<unknown>;
   const options = { group, isFirst, codec: slotCodec, neighbours: { execute } };
   return sharded(shardableKvStateMachine(), options);

@@ -32,7 +32,8 @@ export class ExpectedValues {
   }
 
   /**
-   * Uses a new clerk to write a random text of `length` characters to `keys` (default: all keys).
+   * Writes a random text of `length` characters to each of `keys` (default: all keys), through a
+   * new client.
    */
   write(length: number, ...keys: readonly string[]): void {
     const clerk = this.#clerks.clerk();
@@ -43,7 +44,10 @@ export class ExpectedValues {
     }
   }
 
-  /** Verifies each key and appends to it, using a long-lived clerk whose routes may be stale. */
+  /**
+   * Checks the value of each key and then appends to it. The appends go through a long-lived client
+   * whose routing information may be stale.
+   */
   append(length: number): void {
     const reader = this.#clerks.clerk();
     for (const key of this.keys) {
@@ -71,7 +75,7 @@ export class ExpectedValues {
     assertThat(value === expected, () => `${key} is ${value}, not ${expected}`);
   }
 
-  /** Starts one clerk per key, which appends until `over.isOver` is set. */
+  /** Starts one client per key. Each keeps appending to its key until `over.isOver` is set. */
   startAppending(options: AppendOptions): readonly TaskHandle[] {
     return this.keys.map((key) => this.#lab.spawn(this.#appending(key, options)));
   }
@@ -110,7 +114,7 @@ export const settledWithinMs = 20_000;
 const pauseMsPerClerk = 10;
 
 export interface WorkloadOptions {
-  /** The number of clerks. */
+  /** The number of concurrent clients. */
   readonly count: number;
   readonly keys: readonly string[];
 }
