@@ -14,7 +14,7 @@ export interface ShardScenario extends ShardLabSettings {
 export interface ShardScenarioResult {
   readonly row: string;
   readonly seed: number;
-  /** The failed assertion or invariant, if any. */
+  /** The message of the assertion that failed or the invariant that was violated, if any. */
   readonly failure: string | undefined;
   readonly virtualMs: number;
   /** A hash of the run. The same scenario and seed give the same digest. */

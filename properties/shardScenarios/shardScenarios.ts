@@ -9,7 +9,9 @@ import * as failures from './controllerFailures.js';
 import * as many from './manyGroups.js';
 import type { ShardScenario } from './shardScenario.js';
 
-/** The scenarios, ordered by row id: C1 to C10, S1 to S14, then 5A to 5C. */
+/**
+ * All sharding scenarios, ordered by their test id (`row`): C1 to C10, S1 to S14, then 5A to 5C.
+ */
 export const shardScenarios: readonly ShardScenario[] = [
   controller.joinAndLeave,
   controller.historicalQueries,

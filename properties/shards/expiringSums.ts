@@ -21,10 +21,12 @@ const blankLifetimeMs = 128;
 const itemsPerChunk = 2;
 
 /**
- * A stored item, numbered within its shard. It is an addend, or a blank (filler) if that is null.
+ * A stored item with its shard and its sequence number in that shard. An item whose addend is null
+ * is a blank: filler that expires.
  */
 type Item = readonly [shard: number, number: number, addend: number | null];
 
+/** The position of an item: its shard and its sequence number in that shard. */
 type Cursor = readonly [shard: number, number: number];
 
 const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));

@@ -35,7 +35,9 @@ export interface PlayShardsOptions {
   readonly groupsLaws?: readonly GroupsLaw[] | undefined;
 }
 
-/** Routing rules for the redirects that `sharded` throws. */
+/**
+ * Tells simulated clients which shard a request accesses, and which group to try after a redirect.
+ */
 export const shardDirections: Directions = {
   partOf: (request) => (request as Partial<Add> | undefined)?.shard ?? 0,
   whereInstead(outcome) {
@@ -80,8 +82,8 @@ const sumsModel: Model<number, Add | undefined, number> = {
 };
 
 /**
- * The invariants checked within each group. They only check that replicas agree, since the
- * single-cluster search covers the others.
+ * The invariants checked within each group. They only check that replicas agree, because the random
+ * tests of a single cluster cover the other Raft invariants.
  */
 export const perGroupLaws: readonly Law[] = [stateMachineSafety, equalState, snapshotsAgree];
 
@@ -92,7 +94,10 @@ export const shardLaws: readonly GroupsLaw[] = [
   ...linearizability(sumsModel),
 ];
 
-/** Returns the factory for each server's sharded state machine. */
+/**
+ * Returns the factory for each server's sharded state machine. `first` names the cluster's first
+ * group.
+ */
 export function shardedSums(first: string) {
   return ({ group, execute }: GroupServer): StateMachine<any, any, any, any> =>
     sharded(expiringSums(), { group, isFirst: group === first, neighbours: { execute } });

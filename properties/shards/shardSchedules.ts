@@ -19,7 +19,7 @@ const forMs = 2_500;
  * to finish its work.
  */
 const quietMs = 4_000;
-/** By this time the groups have usually elected leaders. */
+/** The time, in virtual ms, by which the groups have usually elected leaders. */
 const readyMs = 500;
 
 const names = ['west', 'east', 'north'] as const;
@@ -28,7 +28,10 @@ const names = ['west', 'east', 'north'] as const;
 const leaderFaultKinds = [
   ...(['crash', 'kill', 'crashAll', 'pause', 'isolate', 'transfer'] as const),
 ] satisfies readonly FaultKind[];
-/** The remaining fault kinds. None of them requires an operator to repair a server. */
+/**
+ * Faults that are not aimed at changing the leader. None of them requires an operator to repair a
+ * server.
+ */
 const otherFaultKinds = [
   ...(['crashLoop', 'stall', 'outOfMemory'] as const),
   ...(['partition', 'deafen', 'mute', 'clog', 'flap'] as const),
@@ -131,7 +134,7 @@ export function windowOf(drawn: FaultSketch, group: string, kinds: readonly Sket
   return { ...faultWindow({ ...drawn, server }, kinds), group };
 }
 
-/** A final read of every shard. */
+/** Returns one read of every shard, scheduled for the end of the fault phase. */
 function finalReads(): GroupLoadItem[] {
   return Array.from({ length: sumShardCount }, (_, shard) => ({
     at: forMs,
@@ -140,7 +143,10 @@ function finalReads(): GroupLoadItem[] {
   }));
 }
 
-/** A requested move, before the shards' owner is known. */
+/**
+ * A generated request to move shards. It is turned into a command later, once the shards' owner is
+ * known.
+ */
 export interface MoveRequest {
   readonly at: number;
   readonly first: number;
@@ -195,8 +201,8 @@ export function pickGroup(groups: readonly string[], index: number): string {
 }
 
 /**
- * Turns requests into move commands that bypass the plan. Each assumes that all earlier moves have
- * succeeded.
+ * Turns move requests into commands that go straight to a group, bypassing the plan that assigns
+ * shards to groups. Each command assumes that all earlier moves have succeeded.
  */
 function directMoves(requests: readonly MoveRequest[], groups: readonly string[]): GroupLoadItem[] {
   const owners = Array.from({ length: sumShardCount }, () => groups[0]!);

@@ -67,7 +67,7 @@ export function transactionsRun(
   for (const { at, client, command } of requests) {
     groups.clock.schedule(at, () => clients.ask(client, command as TransactionRequest));
   }
-  /** Whether any group's newest state has a locked shard. */
+  /** Whether a transaction holds a lock on a shard in the newest state of any group. */
   const isHeld = () =>
     [...newest.values()].some(({ machine }) => statusOf(machine).transactions !== undefined);
   return { groups, askers: clients, isHeld };

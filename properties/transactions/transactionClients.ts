@@ -44,7 +44,7 @@ export class TransactionClients {
   waiting = 0;
   /** The number of transaction protocol commands sent so far. */
   orders = 0;
-  /** How often each situation of interest has occurred. */
+  /** Coverage counters: how often each of these situations has occurred in the run. */
   readonly sometimes = {
     'several transactions were carried out as one': 0,
     'several groups were read without their logs': 0,
@@ -79,7 +79,10 @@ export class TransactionClients {
     else this.#transact(client, request);
   }
 
-  /** Runs a read-only transaction, falling back to a locking one if validation keeps failing. */
+  /**
+   * Runs a read-only transaction without locks. If its shards keep changing during the read, runs
+   * it again as a transaction that locks them.
+   */
   #read(client: number, request: TransactionRequest): void {
     const called = this.#groups.nowMs;
     this.waiting++;
@@ -95,7 +98,10 @@ export class TransactionClients {
     });
   }
 
-  /** Sends a single step as an ordinary command, which may conflict with locks. */
+  /**
+   * Sends a single step as an ordinary command outside any transaction. It may find its shard
+   * locked by one.
+   */
   #sendCommand(client: number, step: ListStep): void {
     const { history } = this;
     const called = this.#groups.nowMs;
@@ -143,7 +149,10 @@ export class TransactionClients {
     this.#batcher.transact({ ...options, groups, size: steps.length }, done);
   }
 
-  /** Returns a client's liveness probe. It is reused unless the client is set to crash. */
+  /**
+   * Returns the probe through which a client sends commands and checks that groups are up. A client
+   * that is set to crash gets a new probe each time.
+   */
   #probeFor(client: number, diesAfter: number | undefined): LivenessProbe<ListStep, unknown> {
     const clock = exactClock(this.#groups.clock);
     const existing = diesAfter === undefined ? this.#probes.get(client) : undefined;

@@ -17,11 +17,9 @@ const forMs = 2_500;
  * to finish its work.
  */
 const quietMs = 4_000;
-/**
- * The times, in ms, at which the shards are distributed over the groups (`spreadMs`), and by which
- * the groups are usually ready for transactions (`readyMs`).
- */
+/** The time, in ms, at which the shards are distributed over the groups. */
 const spreadMs = 500;
+/** The time, in ms, by which the groups are usually ready for transactions. */
 const readyMs = 800;
 
 const names = ['east', 'north', 'west'] as const;
@@ -158,7 +156,10 @@ function move() {
   return fc.record({ at: randomTime(), shard, from: fc.nat(2), to: fc.nat(2) });
 }
 
-/** A move request, which the group rejects if it does not own the shard. */
+/**
+ * Builds the load item that asks a group to move one shard. The group rejects it if it does not own
+ * the shard.
+ */
 function moveItem(
   { at: ms, shard, from, to }: Record<'at' | 'shard' | 'from' | 'to', number>,
   groups: readonly string[],

@@ -6,7 +6,10 @@
 import { type Reply, replyType } from './protocol/reply.js';
 import { commandFromFields, encodeCommand, operation } from './store/kvCommand.js';
 
-/** A clerk's connection: a client with a session, or a server. Commands and replies are bytes. */
+/**
+ * The connection through which a `Clerk` reaches the store: a Raft client with a session, or a
+ * server. Commands and replies are bytes.
+ */
 export interface ClerkConnection {
   execute(command: Uint8Array): Promise<Reply>;
   query(query: Uint8Array): Promise<Reply>;

@@ -1,7 +1,7 @@
 /**
  * Runs read-only commands whose keys are in several groups. They see a consistent snapshot without
  * writing a log entry: the keys are read optimistically, from local replicas where possible, and
- * each group then validates its part.
+ * each group then confirms that the slots read from it have not changed.
  */
 import type { Clock } from '../../../actors/time/clock.js';
 import { TimeSlicer } from '../../../actors/timeSlicer.js';
@@ -67,7 +67,8 @@ export class CrossGroupReads {
       return done({ type: 'notDone', reason: `group ${outcome.group} does not answer` });
     }
     const { whole: value, isRepeated } = outcome;
-    // If this read was retried, reads submitted after it may have seen an older state.
+    // A read that was retried is flagged as redirected, because reads submitted after it may have
+    // seen an older state.
     const orderingInfo = isRepeated && {
       logName: `read ${++this.#retryCount}`,
       wasRedirected: true,
@@ -76,7 +77,7 @@ export class CrossGroupReads {
   }
 }
 
-/** One read in progress. */
+/** One attempt to run a read-only command whose keys are in several groups. */
 class CrossGroupRead implements ReadTransactionOptions<Uint8Array, Reply, Reply> {
   /** Size of the results so far, in bytes. */
   bytes = 0;

@@ -35,8 +35,8 @@ export interface CrossGroupWritesOptions {
 }
 
 /**
- * Maximum command size. A transaction's first entry holds the whole command, so 64 KiB is left for
- * overhead.
+ * Maximum size of a cross-group command, in bytes. It is 64 KiB below the usual limit, because a
+ * transaction's first log entry holds the whole command plus overhead.
  */
 const bytesMax = defaultRedisLimits.commandBytesMax - 64 * 1024;
 const commandTooLong = errorReply(
@@ -99,7 +99,10 @@ export class CrossGroupWrites {
   }
 }
 
-/** Whether a command may be batched with others: it is unconditional and has a short reply. */
+/**
+ * Whether a command may share a transaction with other commands. It must be an unconditional write
+ * with a short reply.
+ */
 function mayBatch(command: Uint8Array): boolean {
   const [opcode] = command;
   if (opcode !== operation.transaction)
@@ -127,5 +130,8 @@ function outcomeOf(outcome: TransactionOutcome<Reply>, split: SplitCommand): Por
   return outcomeWithReply(split.mergeReplies(new Map(replies)));
 }
 
-/** Wraps a reply that no single log entry produced. */
+/**
+ * Wraps a reply in a successful outcome. The log index is 0, because no single log entry produced
+ * the reply.
+ */
 const outcomeWithReply = (value: Reply): PortOutcome => ({ type: 'done', index: 0, value });

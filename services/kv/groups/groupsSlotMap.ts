@@ -81,7 +81,8 @@ export class GroupsSlotMap implements SlotMap {
     if (hostedGroup === undefined) this.#fetchStatus(group, () => {});
     const status = hostedGroup?.shardStatus() ?? this.#remoteStatuses.get(group)?.status;
     const { fronts = {}, leader } = status ?? {};
-    // Only trust a leader that announced itself in the log. Other hints could cause redirect loops.
+    // For a hosted group, redirect only to a leader that has announced itself in the log.
+    // Redirecting to any other presumed leader could cause a loop.
     const isLeaderTrusted =
       hostedGroup === undefined ||
       (hostedGroup.leaderId() === leader && leader !== hostedGroup.serverId);
@@ -124,8 +125,8 @@ export class GroupsSlotMap implements SlotMap {
   }
 
   /**
-   * Builds the map from the known statuses. This process stands in for a group with no known
-   * address, since it can forward any command.
+   * Builds the slot map from the known group statuses. A group with no known address is listed
+   * under this process, which can forward any command.
    */
   #buildGroups(): readonly SlotGroup[] {
     const { hosted, routingTable } = this.#options;
@@ -164,8 +165,8 @@ function sortByGroupName<T>(byName: readonly (readonly [name: string, T])[]) {
 }
 
 /**
- * Maps front-end addresses to process ids. A process's id is derived from the first group that it
- * hosts.
+ * Maps each process's Redis address to its id. The id is derived from the first group that the
+ * process hosts.
  */
 function processIdsByAddress(
   statuses: ReadonlyMap<string, ShardStatus>,

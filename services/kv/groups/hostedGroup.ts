@@ -14,11 +14,12 @@ export interface GroupAccess extends Pick<CommandPort, 'execute' | 'query'> {
 /** A group that has a server in this process. */
 export interface HostedGroup {
   readonly name: string;
-  /** The id of that server. */
+  /** The id of the group's server in this process. */
   readonly serverId: ServerId;
   readonly port: GroupAccess;
   /**
-   * The shard status that this server has applied. The same object is returned until it changes.
+   * Returns the group's shard status as of the last entry that this server has applied. The same
+   * object is returned until the status changes.
    */
   shardStatus(): ShardStatus;
   /** The group's leader, as far as this server knows. */

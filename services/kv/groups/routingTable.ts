@@ -39,7 +39,7 @@ export class RoutingTable {
     this.#hosted = hosted;
   }
 
-  /** The newest plan known to this process. */
+  /** The newest plan (assignment of slots to groups) known to this process. */
   get plan(): ShardConfiguration {
     this.#refresh();
     return this.#plan;
@@ -99,7 +99,7 @@ export class RoutingTable {
     return byGroup;
   }
 
-  /** Invalidates the cache if a hosted group's status has changed. Cheap if none has. */
+  /** Invalidates the cache if a hosted group's status has changed. The check is cheap. */
   #refresh(): void {
     const hosted = this.#hosted;
     let isUnchanged = this.#statuses.length === hosted.length;

@@ -23,7 +23,7 @@ interface ScatterRequest {
   readonly slots: Slots;
   /** Encodes the command for a subset of the slots. */
   readonly encodeFor: (ranges: readonly Shards[]) => Uint8Array;
-  /** Receives the reply of each successful part. */
+  /** Receives the reply of each group that ran its part of the command successfully. */
   readonly onPartReply: (reply: Reply) => void;
   /** Builds the final reply. */
   readonly finalReply: () => Reply;
@@ -110,7 +110,10 @@ export class ScatterGather {
     this.#scatterGather({ kind: 'query', slots, encodeFor, onPartReply, finalReply }, done);
   }
 
-  /** RANDOMKEY: gets one key from each group, and picks one of those by `position / 2^32`. */
+  /**
+   * Runs RANDOMKEY: gets one key from each group, and uses `position / 2^32`, a fraction between 0
+   * and 1, to pick one of those keys.
+   */
   #randomKey(position: Uint8Array, slots: Slots, done: OnOutcome): void {
     const keys: Reply[] = [];
     const encodeFor = (ranges: readonly Shards[]) =>

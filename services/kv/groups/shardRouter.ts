@@ -67,7 +67,7 @@ interface RoutedRequest {
   firstRedirectMs: number | undefined;
   /** How many times the request has been redirected to another group. */
   hops: number;
-  /** Time of the latest rejection, and earliest time of the next retry. */
+  /** The time of the request's latest rejection, in monotonic ms. */
   rejectedMs: number;
   retryAtMs: number;
 }

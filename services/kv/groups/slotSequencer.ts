@@ -20,12 +20,15 @@ import { commandFromFields, firstQueryOpcode, operation } from '../store/kvComma
 import type { SlotRequest } from './shardRouter.js';
 
 /**
- * The size limits of a batch. They are needed because servers apply a batch without interruption.
+ * Maximum size of a batch, in bytes. Batches are limited because servers apply each one without
+ * interruption.
  */
 const batchBytesMax = 256 * 1024;
+/** Maximum number of commands in a batch. */
 const batchLengthMax = 1000;
 /**
- * Maximum size of a write that shares a batch with other slots. Longer ones are not worth copying.
+ * Maximum size, in bytes, of a write that shares a batch with writes to other slots. For a longer
+ * write, copying it into the batch costs more than it saves.
  */
 const sharedBytesMax = 4 * 1024;
 
@@ -159,7 +162,8 @@ export class SlotSequencer {
       if (completedCount < 0) this.#queues[slot] = undefined;
       else {
         queue.splice(0, completedCount);
-        // A batch may have been cut short before it reached this slot.
+        // No command of this slot has completed if the batch's execution stopped before reaching
+        // them. They are then sent again.
         if (completedCount === 0 || --queue[0]!.blockedCount === 0) next.push(queue[0]!);
       }
     }

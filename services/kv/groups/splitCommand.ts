@@ -125,7 +125,8 @@ class TransactionPart {
   readonly commands = new TransactionEncoder();
 
   /**
-   * Encodes the part. Watched keys get their own command, so they are checked before anything runs.
+   * Encodes this group's part of the EXEC. Watched keys get a command of their own, so that they
+   * are checked before any queued command runs.
    */
   encode(): readonly Uint8Array[] {
     const watchCheck = new TransactionEncoder().encode(this.watched).command;

@@ -21,7 +21,7 @@ export function firstGroup(name: string): string {
   return numberedGroupPattern.exec(name)?.[1] ?? name;
 }
 
-/** Returns the name of the group with this number. */
+/** Returns the name of a cluster's group, given the group's number, which starts at 1. */
 export function groupName(cluster: string, number: number): string {
   return number === 1 ? cluster : `${cluster}/${number}`;
 }

@@ -25,7 +25,7 @@ export interface GroupReconcilerOptions {
   readonly redisAddress: string;
   readonly groups: readonly ReconciledGroup[];
   readonly clock: Clock;
-  /** The newest plan known to this process. */
+  /** Returns the newest plan (assignment of slots to groups) known to this process. */
   readonly plan: () => ShardConfiguration;
   /** Requests a change of the plan. */
   readonly changePlan: (event: ShardsEvent, done: (error: string | undefined) => void) => void;
@@ -36,8 +36,9 @@ export interface GroupReconcilerOptions {
 const passIntervalMs = 250;
 
 /**
- * How long new groups that have a leader wait for those that have none, in ms. After that they join
- * the plan without them. Waiting pays off because joining together moves fewer slots.
+ * How long, in ms, new groups that have a leader wait for the other new groups to elect one. After
+ * that, the groups with a leader join the plan alone. Waiting pays off because joining together
+ * moves fewer slots.
  */
 const joinWaitMs = 10_000;
 
@@ -65,7 +66,7 @@ export class GroupReconciler {
     this.#balancer = new LeaderBalancer(options);
   }
 
-  /** Runs passes until `stop` is called. */
+  /** Reconciles the groups at regular intervals until `stop` is called. */
   start(): void {
     if (this.#isStopped) return;
     this.#reconcile();

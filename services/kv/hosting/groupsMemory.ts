@@ -1,6 +1,7 @@
 /**
  * Applies the memory limit across groups. Only Redis front ends enforce the limit. A process that
- * forwards writes to remote groups therefore polls them for servers that are full.
+ * forwards writes to remote groups therefore polls them for servers that are full, meaning over
+ * their limit.
  */
 
 import type { Cancel, Clock } from '../../../actors/time/clock.js';
@@ -74,8 +75,8 @@ export class RemoteMemory {
   }
 
   /**
-   * The ids of the full servers. Each is prefixed with its group's name, because ids are only
-   * unique within a group.
+   * The ids of the remote servers that are over their memory limit. Each is prefixed with its
+   * group's name, because ids are only unique within a group.
    */
   get fullServers(): readonly ServerId[] {
     return [...this.#fullByGroup].flatMap(([group, servers]) =>
@@ -83,7 +84,7 @@ export class RemoteMemory {
     );
   }
 
-  /** Polls until `stop` is called. */
+  /** Polls the remote groups until `stop` is called. */
   start(): void {
     if (this.#isStopped) return;
     const { groups, connectionTo, clock } = this.#options;

@@ -42,7 +42,10 @@ export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions;
   /** When balancing was last triggered, in monotonic ms. Undefined if no balancing is pending. */
   #triggeredMs: number | undefined;
-  /** The available followers at the last pass, if this process led a group then. */
+  /**
+   * The followers that could have taken over a leadership at the last call of `balance`. Undefined
+   * if this process led no group then.
+   */
   #available: ReadonlySet<ServerId> | undefined;
 
   constructor(options: LeaderBalancerOptions) {
@@ -56,7 +59,10 @@ export class LeaderBalancer {
     }
   }
 
-  /** Transfers one leadership if this server leads at least two more groups than another does. */
+  /**
+   * Transfers the leadership of one group to another server, if this server leads at least two more
+   * groups than that server.
+   */
   balance(): void {
     const { id, groups, clock } = this.#options;
     const ledGroups = groups.filter(({ isLeader }) => isLeader);
@@ -76,7 +82,7 @@ export class LeaderBalancer {
     );
     this.#triggeredMs = undefined;
     if (leastLoaded === undefined || leaderCountOf(id) - leaderCountOf(leastLoaded) < 2) return;
-    // Check again after the transfer, since more may be needed.
+    // Schedule another round of balancing, since more transfers may be needed.
     this.#trigger();
     ledGroups
       .findLast((group) => group.status().followers[leastLoaded] !== undefined)
