@@ -18,7 +18,10 @@ export function dataBytesMax(servers = 1, bytes = memoryBytes()): number {
   return Math.floor(Math.max((bytesPerServer - processOverheadBytes) / 3, bytesPerServer / 8));
 }
 
-/** The memory of the container or machine. `root` is the root of the file system. */
+/**
+ * Returns the total memory of the container or machine, in bytes. `root` is the root of the file
+ * system.
+ */
 export function memoryBytes(root?: string): number {
   return Math.min(
     totalmem(),

@@ -52,7 +52,10 @@ function contentOf(file: string, bytes: Uint8Array): FolderContent | Error {
   }
 }
 
-/** The server of an additional group, stored inside the folder of the process's first group. */
+/**
+ * The folder of a process's server in a group other than the first. It lies inside the first
+ * group's folder.
+ */
 export interface GroupFolder {
   /** The number in the group's name: 2 for `main/2`. */
   readonly number: number;
@@ -65,7 +68,10 @@ export function groupFolder(folder: string, number: number): string {
   return number === 1 ? folder : join(folder, 'groups', String(number));
 }
 
-/** Lists the additional groups that have a server in a folder, ordered by number. Read-only. */
+/**
+ * Lists the groups other than the first that have a server in a folder, ordered by group number.
+ * Changes nothing on disk.
+ */
 export function inspectGroups(
   folder: string,
   done: (error: Error | undefined, groups: readonly GroupFolder[]) => void,

@@ -67,11 +67,17 @@ export interface KvServer {
    * Registers a listener for each change of role, term or leader in any of this server's groups.
    */
   onChange(listener: (status: Status, group: string) => void): void;
-  /** Called if the server stops on its own, after a disk failure or an invariant violation. */
+  /**
+   * Registers a listener that is called if the server stops on its own, after a disk failure or an
+   * invariant violation.
+   */
   onFailure(listener: (error: Error) => void): void;
-  /** Called when the server has been removed from all its groups and has stopped permanently. */
+  /**
+   * Registers a listener that is called when the server has been removed from all its groups and
+   * has stopped permanently.
+   */
   onRemoval(listener: () => void): void;
-  /** Called with notices for the operator, such as an unreachable or rejected peer. */
+  /** Registers a listener for notices to the operator, such as an unreachable or rejected peer. */
   onNotice(listener: (notice: Notice) => void): void;
 }
 
@@ -91,7 +97,7 @@ class NodeKvServer implements KvServer {
   readonly #options: KvServerOptions;
   readonly #clock: Clock = systemClock();
   readonly #groups: readonly KvGroupServer[];
-  /** `#groups` without those from which this server has been removed. */
+  /** The hosted groups of which this server is still a member. */
   readonly #activeGroups: KvGroupServer[];
   readonly #connections: GroupConnections;
   readonly #redisServer: RedisServer;
@@ -242,7 +248,10 @@ class NodeKvServer implements KvServer {
     });
   }
 
-  /** After this server is removed from a group, the group is treated as remote. */
+  /**
+   * Stops hosting each group once this server is removed from it. The group is then treated as
+   * remote.
+   */
   #dropRemovedGroups(hosted: Map<string, KvGroupServer>): void {
     for (const group of this.#groups) {
       group.events$.subscribe(({ type }) => {

@@ -1,4 +1,4 @@
-/** The Node flags for a server process, used by `start` and by the benchmarks. */
+/** The Node flags for a server process, used by the CLI's `start` command and by the benchmarks. */
 import { availableParallelism } from 'node:os';
 
 /**

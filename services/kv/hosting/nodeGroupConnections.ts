@@ -24,7 +24,10 @@ export interface GroupConnectionsOptions {
   readonly log: (about: string, line: string) => void;
 }
 
-/** Limit on concurrent requests per group. It is high because all Redis clients share it. */
+/**
+ * Limit on concurrent requests to each remote group. It is high because the requests of all Redis
+ * clients count against it.
+ */
 const requestsMax = 100_000;
 
 export class GroupConnections implements ShardNeighbours<Uint8Array> {
@@ -73,7 +76,8 @@ export class GroupConnections implements ShardNeighbours<Uint8Array> {
     const { security, log } = this.#options;
     if (servers.length === 0) return undefined;
     const { tls, clientToken, password, plainTextBeyondLoopback = false } = security;
-    // Must match the token that servers require; see `transportOf`.
+    // This token must match the one that servers require, which `nodeGroupServer.ts` passes to
+    // their transport.
     const token = clientToken ?? (tls === undefined ? password : undefined);
     try {
       const credentials = { ...(tls && { tls }), ...(token !== undefined && { token }) };

@@ -47,23 +47,34 @@ export interface GroupHost {
   readonly clock: Clock;
   /** Whether the process hosts several groups, which then have smaller batches and share a CPU. */
   readonly hasSeveralGroups: boolean;
-  /** The memory limit for the data of all hosted groups, and their current use. */
+  /**
+   * The memory limit, in bytes, for the data of all hosted groups together. `heldBytes` returns
+   * their current use.
+   */
   readonly dataBytesMax: number;
   readonly heldBytes: () => number;
   readonly redisAddress: string;
   readonly neighbours: ShardNeighbours<Uint8Array>;
-  /** Whether this is the process's first group, which alone logs process-wide events. */
+  /**
+   * Whether this is the process's first group. Only that group logs events that concern the whole
+   * process.
+   */
   readonly isFirst: boolean;
   /** Logs a one-line notice for the operator; `about` names its subject. */
   readonly log: (about: string, line: string) => void;
 }
 
-/** Opens no file, socket or timer before `start`. */
+/**
+ * The Raft server of one group in this process. It opens no file, socket or timer before `start`.
+ */
 export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient {
   /** The group's name, which is also its Raft cluster id. */
   readonly name: string;
   readonly serverId: ServerId;
-  /** The server is its own `GroupAccess`. */
+  /**
+   * Routing sends this group's commands and queries to `port`. It is the server itself, which
+   * implements `GroupAccess`.
+   */
   readonly port = this;
   readonly #sharded: ReturnType<typeof shardedStore>;
   readonly actor: ServerActor;
@@ -165,7 +176,7 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
     return this.#store.heldBytes();
   }
 
-  /** See `CommandPort.execute`. */
+  /** Appends a command to the group's log, as `CommandPort.execute` describes. */
   execute(bytes: Uint8Array, done: (outcome: PortOutcome) => void): void {
     this.#submit(isNewerCommand(bytes) ? 'newerCommand' : 'command', bytes, done);
   }
@@ -191,14 +202,14 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
     return this.#store.counts();
   }
 
-  /** This server's fields for INFO. */
+  /** Returns this server's fields for the Redis INFO command. */
   statusLines(): Record<string, string | number> {
     const { snapshotError: snapshot_error = '' } = this.adminCommands;
     const full_servers = this.memory.fullServers.join(',');
     return { ...statusLines(this.status()), snapshot_error, full_servers, ...this.#store.counts() };
   }
 
-  /** The RAFTCHART commands for this server. */
+  /** Implements the RAFTCHART admin commands for this server. */
   readonly admin: ServerAdmin = {
     transfer: (to) => this.adminCommands.beginTransfer(to),
     snapshot: () => this.adminCommands.beginSnapshot(),
@@ -231,7 +242,8 @@ export class KvGroupServer implements HostedGroup, ReconciledGroup, GroupClient 
       clock,
       queryLeader: (query, done) =>
         this.query(query, (outcome) => done(outcome.type === 'done' ? outcome.value : undefined)),
-      // All groups count the same bytes against the same limit, so one notice is enough.
+      // Only the first group logs memory notices, because all groups count the same bytes against
+      // the same limit.
       report: (line) => isFirst && log(id, line),
     });
   }
@@ -273,7 +285,8 @@ function transportOf({
   password,
   plainTextBeyondLoopback,
 }: HostOptions & KvGroupOptions) {
-  // A Redis password also protects the Raft port, which would otherwise bypass it.
+  // If a Redis password is set, remote clients of the Raft port must present it too. Otherwise they
+  // could reach the data without it.
   const remoteClientToken = password;
   return tcpTransport({ listen, tls, clientToken, remoteClientToken, plainTextBeyondLoopback });
 }

@@ -4,8 +4,9 @@ import { errorReply, type Reply } from '../protocol/reply.js';
 import type { PortOutcome } from '../redis/commandPort.js';
 
 /**
- * Converts a response. The store reports its own errors as replies, so a `threw` response can only
- * come from the router, for a command that was not submitted. It becomes an error reply.
+ * Converts a server's response to a port outcome. A `threw` response becomes an error reply, which
+ * promises that the command had no effect. That holds because the store never throws: only the
+ * router does, for a command that it did not submit.
  */
 export function toPortOutcome(response: ForwardAnswer): PortOutcome {
   switch (response.type) {

@@ -38,6 +38,7 @@ interface RemoteRequest {
 /** Delay before rejected requests are retried, in ms. */
 const retryDelayMs = 20;
 
+/** The first byte of a members report, which is a JSON object. */
 const openingBrace = 0x7b;
 
 export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
@@ -69,7 +70,7 @@ export class RemoteGroup implements Pick<CommandPort, 'execute' | 'query'> {
     whenRoom(() => this.#enqueue('query', bytes, done));
   }
 
-  /** Fetches the group's members; undefined if no server responds. */
+  /** Fetches the group's members. `done` receives undefined if no server responds. */
   members(done: (report: MembersReport | undefined) => void): void {
     this.#enqueue('members', new Uint8Array(0), (outcome) => {
       const isReport = outcome.type === 'done' && outcome.value[0] === openingBrace;

@@ -26,7 +26,7 @@ import { type GroupResponse, type ShardsReport, shardsReport } from './shardsRep
 
 const exampleEvent = '{"type":"join","groups":{"main/2":["10.0.0.4:7101"]}}';
 
-/** The event types that operators may send. The others are internal. */
+/** The types of plan change that operators may request. The other types are internal. */
 const operatorEventTypes = new Set<unknown>(['join', 'leave', 'move', 'lose']);
 
 /** Parses the JSON of RAFTCHART PLAN. Returns the event, or a one-line validation error. */
@@ -67,16 +67,16 @@ function parseJson(text: string): ShardsEvent | undefined {
 
 /** A client for one group, hosted or remote. */
 export interface GroupClient extends Pick<CommandPort, 'execute' | 'query'> {
-  /** Fetches the group's members; undefined if no server responds. */
+  /** Fetches the group's members. `done` receives undefined if no server responds. */
   members(done: (report: MembersReport | undefined) => void): void;
 }
 
 export interface ShardsAdminOptions {
   /** The newest plan known to this process. */
   readonly plan: () => ShardConfiguration;
-  /** The cluster's first group, which makes the first plan. */
+  /** The name of the cluster's first group, which creates the first plan. */
   readonly firstGroup: string;
-  /** This process's own group, the only one known while there is no plan. */
+  /** The name of this process's first group. It is the only group known while there is no plan. */
   readonly ownGroup: string;
   readonly connectionTo: (group: string) => GroupClient;
   /** Connects to a group that is not in the plan yet. The caller must close the client. */
@@ -107,14 +107,17 @@ export class ShardsAdmin {
     return shardsReport(plan, byName, this.#options.clock.wallMs());
   }
 
-  /** Validates and applies a change. Resolves with the new plan, or rejects with the reason. */
+  /**
+   * Validates and applies a change of the plan. Resolves with the new plan, or rejects with the
+   * reason.
+   */
   async change(event: ShardsEvent): Promise<ShardConfiguration> {
     const error = await this.#validate(event);
     if (error !== undefined) throw new Error(error);
     return this.changeUnchecked(event);
   }
 
-  /** Applies a change without validating it first. */
+  /** Applies a change of the plan without validating it first. */
   async changeUnchecked(event: ShardsEvent): Promise<ShardConfiguration> {
     const { plan, firstGroup } = this.#options;
     let planner = plannerAfter(event, plan()) ?? firstGroup;
@@ -220,7 +223,8 @@ export class ShardsAdmin {
       toPromise((done) => client.query(slotCodec.statusQuery, done)),
       toPromise((done) => client.query(countQuery, done)),
     ]).then(async ([status, keys]) => {
-      // Fetch the members after the status. Both queries need the leader, which is known by now.
+      // Fetch the members only after the status. Both requests need the group's leader, which the
+      // status query has found by now.
       const members = await new Promise<MembersReport | undefined>((resolve) =>
         client.members(resolve),
       );
@@ -241,8 +245,9 @@ export class ShardsAdmin {
 }
 
 /**
- * Returns the group to send a plan change to, which is normally the planner. If the change declares
- * the planner lost, returns a surviving group, since each knows the planner's successor.
+ * Returns the group to send a plan change to, which is normally the planner (the group that holds
+ * the plan). If the change declares the planner lost, returns a surviving group, since each knows
+ * the planner's successor.
  */
 function plannerAfter(event: ShardsEvent, { planner, groups }: ShardConfiguration) {
   if (planner === undefined || event.type !== 'lose') return planner;

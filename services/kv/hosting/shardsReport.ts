@@ -6,10 +6,13 @@ import { addressesOf, isMember, type ShardConfiguration } from '../../shards/sha
 import type { ShardStatus } from '../../shards/shardStatus.js';
 
 export interface ShardsReport {
-  /** The plan's number. 0 means that there is no plan, and one group has all slots. */
+  /**
+   * The sequence number of the shard plan. 0 means that there is no plan, and one group has all
+   * slots.
+   */
   readonly plan: number;
   readonly groups: readonly ShardGroupReport[];
-  /** Groups that have been removed and hold no slots. */
+  /** The names of the groups that have left the cluster and hold no slots. */
   readonly left: readonly string[];
 }
 
@@ -40,7 +43,9 @@ export interface ShardGroupReport {
   }[];
   /** Transactions that have locked slots for at least a second, blocking other commands. */
   readonly waiting: readonly {
-    /** Number of locked slots; `forMs` is the age of the lock. */
+    /**
+     * The number of slots that the transaction has locked. `forMs` is how long it has held them.
+     */
     readonly slots: number;
     readonly forMs: number;
     /** The groups that take part in the transaction, as far as this group knows. */

@@ -21,7 +21,7 @@ export function varintSize(value: number): number {
 export function putVarint(target: Uint8Array, offset: number, value: number): number {
   let remaining = value;
   let position = offset;
-  // `&` preserves the low bits of any safe integer, and `%` is slow above 2^31.
+  // Take the low bits with `&`, which is exact for any safe integer. `%` would be slow above 2^31.
   for (; remaining >= 0x80; remaining = Math.floor(remaining / 0x80))
     target[position++] = (remaining & 0x7f) | 0x80;
   target[position++] = remaining;

@@ -3,7 +3,7 @@
  * `[abc]`, `[^a-z]` and backslash escapes.
  */
 
-/** Whether the whole of `text` matches, ignoring case. */
+/** Whether the whole of `text` matches the glob pattern, ignoring case. */
 export function globMatch(pattern: string, text: string): boolean {
   return matches(parse(pattern.toLowerCase()), text.toLowerCase());
 }
@@ -64,7 +64,10 @@ function parse(pattern: string): Token[] {
   return tokens;
 }
 
-/** Index of the bracket that closes the one at `open`, or the pattern's length. */
+/**
+ * Returns the index of the `]` that closes the `[` at index `open`, or the pattern's length if
+ * there is none.
+ */
 function findClosingBracket(pattern: string, open: number): number {
   for (let index = open + 1; index < pattern.length; index++) {
     if (pattern[index] === '\\') index++;

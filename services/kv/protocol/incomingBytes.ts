@@ -11,7 +11,10 @@ const emptyBuffer = new Uint8Array(0);
 const trailingBytes = 64 * 1024;
 
 export class IncomingBytes {
-  /** The buffered bytes, valid up to `end`. Either the caller's chunk or an owned buffer. */
+  /**
+   * The buffered bytes, valid up to `end`. This is either the caller's chunk itself or a buffer
+   * that this object allocated.
+   */
   bytes: Uint8Array = emptyBuffer;
   end = 0;
   #ownsBuffer = false;

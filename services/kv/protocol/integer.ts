@@ -10,8 +10,9 @@ export const integerMin = -(2n ** 63n);
 const asciiZero = 0x30;
 const asciiNine = 0x39;
 const asciiMinus = 0x2d;
-/** A double holds any 15 digits exactly. Numbers with more than 19 digits exceed 64 bits. */
+/** The number of decimal digits that a double always holds exactly. */
 const exactDigits = 15;
+/** An integer with more decimal digits than this exceeds 64 bits. */
 const digitsMax = 19;
 
 /** Parses the bytes from `start` to `end`. Returns undefined if they are not a valid integer. */

@@ -49,7 +49,7 @@ export function errorReply(text: string): Reply {
   return withTypeByte(replyType.error, utf8.encode(text.replaceAll(/[\r\n]/gu, ' ')));
 }
 
-/** A bulk string with a copy of `bytes[start, end)`. */
+/** Returns a bulk string reply that holds a copy of `bytes[start, end)`. */
 export function bulk(bytes: Uint8Array, start = 0, end = bytes.length): Reply {
   const reply = new Uint8Array(1 + end - start);
   reply[0] = replyType.bulk;
@@ -61,7 +61,7 @@ export function bulkText(text: string): Reply {
   return withTypeByte(replyType.bulk, utf8.encode(text));
 }
 
-/** Multi-line text, which RESP3 marks as human-readable. */
+/** Returns a reply with multi-line text, which RESP3 marks as human-readable. */
 export function verbatim(text: string): Reply {
   return withTypeByte(replyType.verbatim, utf8.encode(text));
 }
@@ -80,7 +80,7 @@ export function setReply(elements: readonly Reply[]): Reply {
   return aggregate(replyType.set, elements);
 }
 
-/** A map with string keys, in the given order. */
+/** Returns a map reply with string keys, in the given order. */
 export function mapReply(entries: readonly (readonly [string, Reply])[]): Reply {
   return aggregate(
     replyType.map,

@@ -39,7 +39,7 @@ export interface CommandPort {
    * order.
    */
   readonly isSharded?: boolean;
-  /** The owners of the slots. If absent, this port serves all slots. */
+  /** Tells which processes serve which slots. If absent, this port serves all slots. */
   readonly slots?: SlotMap | undefined;
 }
 
@@ -92,8 +92,8 @@ export interface ProcessAdmin extends ServerAdmin {
 }
 
 /**
- * The outcome of a command. `notDone`: it had no effect and never will. `unknown`: it may have
- * taken effect, or may still. For a query, both only mean that there is no result.
+ * The outcome of a command. `notDone` means that it had no effect and never will. `unknown` means
+ * that it may have taken effect, or may still. For a query, both only mean that there is no result.
  */
 export type PortOutcome =
   | PortResult

@@ -27,7 +27,10 @@ export interface ConnectionOutput {
   write(bytes: Uint8Array): void;
   /** Bytes that were written but are still buffered. */
   unsentBytes(): number;
-  /** Backpressure: stops and resumes calls to `push`. */
+  /**
+   * `pause` stops the calls to the connection's `push`, and `resume` restarts them. They provide
+   * backpressure.
+   */
   pause(): void;
   resume(): void;
   /** Requests one call of `flush` for all replies of this event-loop tick. */
@@ -41,7 +44,9 @@ export interface ConnectionOutput {
 export interface RedisConnectionOptions {
   /** The connection's id, which is unique within the front end. */
   readonly id: number;
-  /** `host:port` of the remote and of the local end. */
+  /**
+   * The `host:port` of the client. `localAddress` is that of the server's end of the connection.
+   */
   readonly address: string;
   readonly localAddress: string;
 }

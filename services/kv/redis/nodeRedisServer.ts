@@ -159,7 +159,10 @@ class SocketSet {
   readonly #writer = new ReplyWriter();
   readonly #lingerMs: number;
   readonly #report: (line: string) => void;
-  /** Whether reaching the client limit has been logged. It is reset when usage falls below 90%. */
+  /**
+   * Whether reaching the client limit has been logged. It is reset when the number of clients falls
+   * below 90% of the limit.
+   */
   #hasReportedFull = false;
   readonly #closeCallbacks: (() => void)[] = [];
   #connectionsToFlush: RedisConnection[] = [];
@@ -174,7 +177,7 @@ class SocketSet {
 
   add(socket: Socket, frontEnd: FrontEnd): void {
     frontEnd.totals.connections++;
-    // Socket errors are not logged. A 'close' event follows.
+    // Socket errors are not logged. The 'close' event that follows cleans up the connection.
     socket.on('error', () => socket.destroy());
     if (this.#isDraining) return void socket.destroy();
     socket.on('close', () => this.#remove(socket));

@@ -18,7 +18,10 @@ import { mayHaveLongReply, ReplyWindow } from './replyWindow.js';
 import type { ReplyWriter, RespVersion } from './respReply.js';
 import type { CommandHooks } from './session.js';
 
-/** Maximum number of consecutive reads that go through the log because they follow a write. */
+/**
+ * Maximum number of consecutive reads that are sent through the log to keep them in order behind a
+ * write in flight.
+ */
 const loggedReadsMax = 16;
 
 export class Pipeline {
@@ -42,7 +45,7 @@ export class Pipeline {
   #count = 0;
   #bytes = 0;
   readonly #bytesMax: number;
-  /** Number of reads whose results are deferred by backpressure. */
+  /** The number of reads whose replies will only be computed once the queue has room for them. */
   #deferredCount = 0;
   readonly #readOrder = new ReadOrder();
   readonly #window: ReplyWindow;
@@ -261,8 +264,8 @@ export class Pipeline {
   }
 
   /**
-   * Whether the byte limit lets `request` proceed. The oldest request always may, or the pipeline
-   * would deadlock.
+   * Whether the queue has room for the reply to `request`. The oldest request always gets room, or
+   * the pipeline would deadlock.
    */
   #hasCapacityFor(request: PendingRequest): boolean {
     return request === this.#head || this.#bytes < this.#bytesMax;
@@ -351,7 +354,7 @@ interface PendingRequest extends SequencedRead {
   next: PendingRequest | undefined;
 }
 
-/** How to write a request's reply. */
+/** The connection's settings that determine how a request's reply is written. */
 export interface ReplyFormat {
   readonly protocol: RespVersion;
   readonly isSilent: boolean;
@@ -369,9 +372,15 @@ interface SequencedRead {
 
 type ReadOrdering = 'inOrder' | 'older' | 'late';
 
-/** The highest positions that the completed reads from one log have reached. */
+/**
+ * The highest sequence number and log index among a connection's completed reads from one group's
+ * log.
+ */
 interface Watermarks {
-  /** The highest sequence number and the highest log index. */
+  /**
+   * The highest sequence number of a completed read. `index` is the highest log index that one has
+   * seen.
+   */
   sequence: number;
   index: number;
   /** The highest log index among the replies already written. */

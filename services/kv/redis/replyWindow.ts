@@ -10,7 +10,7 @@ export class ReplyWindow {
   #inFlight = 0;
   #inFlightMax = 1;
 
-  /** `bytesMax` is the buffer space for replies. */
+  /** `bytesMax` is the size of the connection's reply buffer, in bytes. */
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }

@@ -40,7 +40,10 @@ export class RequestParser implements Request {
   /** Start offset of the current request, and the read offset. */
   #requestStart = 0;
   #offset = 0;
-  /** How far the search for a line end has got, so that no byte is scanned twice. */
+  /**
+   * The offset up to which the input has been searched for a line end, so that no byte is scanned
+   * twice.
+   */
   #searchedEnd = 0;
   /** Number of arguments still to read. If 0, a request starts at `#offset`. */
   #remainingArguments = 0;
@@ -298,7 +301,7 @@ function unquote(
   return undefined;
 }
 
-/** Whether a byte ends a word: ASCII whitespace and NUL do. */
+/** Whether a byte separates words, as ASCII whitespace and NUL do. */
 function isSpace(byte: number): boolean {
   return byte === space || (byte >= 0x09 && byte <= 0x0d) || byte === 0;
 }

@@ -123,7 +123,7 @@ export class ReplyWriter {
     this.#writeLineEnd();
   }
 
-  /** RESP2 encodes null as a length of -1. */
+  /** Writes a null reply. RESP2 encodes it as a bulk string or array of length -1. */
   #writeNil(type: number, version: RespVersion): void {
     this.#reserve(framingBytes);
     if (version === 3) {

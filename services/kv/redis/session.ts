@@ -39,7 +39,9 @@ export interface RedisSession {
 /** Per-connection state and client settings. */
 export interface ClientState {
   readonly id: number;
-  /** `host:port` of the remote and of the local end. */
+  /**
+   * The `host:port` of the client. `localAddress` is that of the server's end of the connection.
+   */
   readonly address: string;
   readonly localAddress: string;
   /** When the client connected and when it last sent input, in wall-clock ms. */
@@ -67,7 +69,7 @@ export interface ClientState {
   /** The transaction opened by MULTI, if any. */
   transaction: QueuedTransaction | undefined;
   watchedKeys: WatchedKeys | undefined;
-  /** Bytes of unparsed requests and of unsent replies. */
+  /** Returns how many bytes of unparsed requests and of unsent replies the connection holds. */
   readonly buffered: () => { readonly requestBytes: number; readonly replyBytes: number };
   /** Closes the connection immediately. */
   kill(): void;

@@ -22,7 +22,7 @@ export class ConfigSettings {
   ]);
   readonly #sizeMax: number;
 
-  /** `fixed` holds the settings that reflect real behaviour. They are read-only. */
+  /** `fixed` holds the read-only settings, whose values describe how the server really behaves. */
   constructor(fixed: Readonly<Record<string, string>>) {
     this.#fixed = new Map(Object.entries(fixed));
     for (const name of this.#fixed.keys()) this.#values.delete(name);

@@ -1,5 +1,6 @@
 /**
- * Administrative commands for one server, leadership transfer and snapshot, and their completion.
+ * Runs the administrative commands of one server, leadership transfer and snapshot, and reports
+ * when they complete.
  */
 
 import type { RaftEvent } from '../../../actors/observing/raftEvents.js';
@@ -94,12 +95,13 @@ export class AdminCommands {
     const { id, lastApplied, snapshotIndex, role } = this.#actor.status();
     if (role !== 'stopped' && lastApplied === 0) return `server ${id} has applied nothing yet`;
     const before = [this.#snapshotError, this.#isSnapshotPending] as const;
-    // Set first, because a store may fail synchronously.
+    // Mark the snapshot as pending before starting it, because a store may fail synchronously.
     [this.#snapshotError, this.#isSnapshotPending] = [undefined, true];
     const startError = this.#actor.takeSnapshot();
     if (startError === undefined) return undefined;
     [this.#snapshotError, this.#isSnapshotPending] = before;
-    // Being busy is no error if the latest snapshot is up to date.
+    // A running server that cannot start another snapshot reports no error if its latest one is up
+    // to date.
     return role !== 'stopped' && snapshotIndex >= lastApplied ? undefined : startError;
   }
 

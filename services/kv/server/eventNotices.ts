@@ -34,8 +34,8 @@ export class EventNotices {
   }
 
   /**
-   * Tracks whether this server wins its election. It has lost once another election starts or
-   * another leader becomes known.
+   * Logs when this server loses an election. It has lost once another election starts or another
+   * leader becomes known.
    */
   #trackElection(event: RaftEvent): void {
     if (event.type === 'electionWon') this.#candidateTerm = undefined;

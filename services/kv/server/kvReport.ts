@@ -15,7 +15,10 @@ export interface KvReport extends Omit<Status, 'leaderId' | 'transferTo'> {
   /** Memory used by the data and its limit, in bytes. A limit of 0 means none. */
   readonly dataBytes: number;
   readonly dataBytesMax: number;
-  /** The servers over their memory limit. While there are any, growing writes are rejected. */
+  /**
+   * The servers over their memory limit. While there are any, writes that may grow the data are
+   * rejected.
+   */
   readonly fullServers: readonly ServerId[];
   readonly keys: number;
   readonly expires: number;

@@ -24,7 +24,10 @@ import { CommandReader, encodeCommand, reservedOpcodes } from '../store/kvComman
 const pollIntervalMs = 1_000;
 /** How long the leader remembers that a server reported being full, in ms. */
 const fullReportTtlMs = 5_000;
-/** A full server logs that it is full again only after it has freed this fraction of the limit. */
+/**
+ * After logging that it is full, a server logs this again only if its memory use has meanwhile
+ * fallen below the limit by this fraction.
+ */
 const logHysteresis = 0.1;
 
 export interface MemoryLimitOptions {
@@ -48,7 +51,7 @@ export class MemoryLimit implements DataMemory {
    * ms).
    */
   readonly #fullUntilMs = new Map<ServerId, number>();
-  /** The other full servers, according to the leader's latest reply. */
+  /** The other servers that are over their memory limit, according to the leader's latest reply. */
   #otherFullServers: readonly ServerId[] = [];
   #isReported = false;
   #isStopped = false;

@@ -29,9 +29,12 @@ export const creationCellCount = keyCellCount + slotCount;
 export class KeyCreations {
   /** The version of a missing key at time 0. No stored key has this version or a higher one. */
   readonly firstVersion: number;
-  /** The logical clock. */
+  /** The current time of the logical clock, which counts key creations. */
   time: number;
-  /** The time of the latest write to each cell; 0 if there was none. */
+  /**
+   * For each cell of the Bloom filter, the logical time of the latest write to it, or 0 if there
+   * was none.
+   */
   readonly cells: Float64Array;
 
   constructor(firstVersion: number, time = 0, cells = new Float64Array(creationCellCount)) {

@@ -60,7 +60,7 @@ export const hashCount = slotCount << lowHashBits;
  * their bytes. The hash determines the order of keys in snapshots, so it must never change.
  */
 export function keyHash(bytes: Uint8Array, start = 0, end = bytes.length): number {
-  // Hash with FNV-1a. Even if a client provokes collisions, they only cost extra key comparisons.
+  // Hash with FNV-1a. A client can provoke collisions, but they only cost extra key comparisons.
   let hash = 0x811c9dc5;
   for (let offset = start; offset < end; offset++)
     hash = Math.imul(hash ^ bytes[offset]!, 0x01000193);

@@ -30,8 +30,8 @@ export class Keyspace {
   #expiringCount = 0;
   #leafBytes = 0;
   /**
-   * The bytes that only frozen views still retain. They are counted only while a view is being
-   * read.
+   * The number of bytes that the keyspace has released but snapshot views from `freeze` still
+   * retain. They are counted only while a view is being read.
    */
   #viewBytes = 0;
   #readerCount = 0;
@@ -60,7 +60,7 @@ export class Keyspace {
     return this.#leafBytes + this.#viewBytes;
   }
 
-  /** The earliest expiry, if any. */
+  /** The earliest expiry time of any key, in ms, or undefined if no key expires. */
   get dueMs(): number | undefined {
     return this.#expiringLeaves.first()?.earliestExpiry;
   }
@@ -150,7 +150,10 @@ export class Keyspace {
     return this.visitRecords(from, (leaf, index, hash) => visitor(leaf.keyAt(index), hash));
   }
 
-  /** Like `visit`, but passes the leaf and the index of each record. */
+  /**
+   * Calls `visitor` for each key from hash `from` on, as `visit` does, but passes the key's leaf
+   * and its index there.
+   */
   visitRecords(
     from: number,
     visitor: (leaf: Leaf, index: number, hash: number) => boolean,
@@ -238,7 +241,10 @@ export class Keyspace {
     this.creations = other.creations;
   }
 
-  /** Adds a leaf back to the totals after an insertion, and splits it if it is full. */
+  /**
+   * Adds a leaf's key count and size back to the keyspace's totals after an insertion, and splits
+   * the leaf if it is full.
+   */
   #addToTotalsAndSplit(region: Region, leafIndex: number, leaf: Leaf): void {
     const upperHalf = leaf.isFull ? leaf.split() : undefined;
     this.#addToTotals(leaf);
@@ -294,14 +300,20 @@ export class Keyspace {
     return writable;
   }
 
-  /** Subtracts a leaf from the totals. Called before the leaf is modified. */
+  /**
+   * Subtracts a leaf's key count and size from the keyspace's totals. Called before the leaf is
+   * modified.
+   */
   #subtractFromTotals(leaf: Leaf): void {
     this.#size -= leaf.size;
     this.#expiringCount -= leaf.expiringCount;
     this.#leafBytes -= leaf.heldBytes;
   }
 
-  /** Adds a modified leaf back to the totals and updates the expiry queue. */
+  /**
+   * Adds a modified leaf's key count and size back to the keyspace's totals, and updates the expiry
+   * queue.
+   */
   #addToTotals(leaf: Leaf): void {
     this.#size += leaf.size;
     this.#expiringCount += leaf.expiringCount;

@@ -103,9 +103,10 @@ const loggedScanCountMax = 1000;
 export function mayBeLogged(query: Uint8Array, hasOneLog: boolean): boolean {
   if (query.length > loggedQueryBytesMax) return false;
   switch (query[0]) {
-    // The cost of KEYS has no bound.
+    // KEYS never goes through the log, because its cost has no bound.
     case operation.keys:
-    // EXEC cannot be submitted before it has the result of WATCH.
+    // The query of WATCH gains nothing from the log, because EXEC cannot be submitted before it has
+    // the result.
     case operation.versions:
       return false;
     // With several groups, no single log could order these queries relative to all writes.
@@ -162,7 +163,7 @@ export const expireFlag = {
   relative: 16,
 } as const;
 
-/** Flags of `rename` and `copy`. */
+/** Flags of the operations `rename` and, on the next line, `copy`. */
 export const renameFlag = { ifAbsent: 1 } as const;
 export const copyFlag = { replace: 1 } as const;
 

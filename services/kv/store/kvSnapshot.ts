@@ -24,8 +24,8 @@ const magic = [0x4b, 0x56] as const; // KV
 const plainFormat = 1;
 const creationsFormat = 2;
 /**
- * The number of creation cells in one frame. A varint has at most 8 bytes, so such a frame fits in
- * a slice.
+ * The number of cells of the `KeyCreations` filter in one frame. A cell's varint has at most 8
+ * bytes, so such a frame fits in a slice.
  */
 const cellsPerFrame = 4096;
 

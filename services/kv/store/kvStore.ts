@@ -127,7 +127,10 @@ function createStateMachine(
   };
 }
 
-/** Wraps a snapshot so that the keyspace accounts for the view's memory while it is being read. */
+/**
+ * Wraps a snapshot so that the keyspace counts the memory that the snapshot retains while it is
+ * being read.
+ */
 function withReadTracking(keyspace: Keyspace, view: Iterable<Uint8Array>): Iterable<Uint8Array> {
   return {
     *[Symbol.iterator]() {

@@ -12,8 +12,8 @@ import { type ByteSpan, noExpiry, type StoredValue, type Value } from './record.
 import { RecordLog } from './recordLog.js';
 
 /**
- * A leaf is split when it exceeds either limit. Large leaves mean fewer cache misses: setting a
- * million keys takes 25% less time than with 128 keys per leaf.
+ * A leaf is split when it has more than `keysMax` keys or `bytesMax` bytes. Large leaves mean fewer
+ * cache misses: setting a million keys takes 25% less time than with 128 keys per leaf.
  */
 const keysMax = 512;
 const bytesMax = 64 * 1024;
@@ -77,7 +77,10 @@ export class Leaf implements Expiring {
     return this.#keys.hashAt(0);
   }
 
-  /** Binary search. Returns the key's index or, if it is absent, `~` of its insertion point. */
+  /**
+   * Finds a key by binary search. Returns its index or, if it is absent, the bitwise complement of
+   * its insertion point.
+   */
   find(hash: number, key: ByteSpan): number {
     const keys = this.#keys;
     let low = 0;
@@ -181,7 +184,10 @@ export class Leaf implements Expiring {
     this.#log.compactIfSparse(this.#keys);
   }
 
-  /** Marks the record at `offset` as overwritten or removed, and updates the expiry bound. */
+  /**
+   * Marks the record at `offset` as overwritten or removed, and updates the leaf's
+   * `earliestExpiry`.
+   */
   #markDead(offset: number): void {
     const expiresAt = this.expiringCount === 0 ? noExpiry : this.#log.expiresAt(offset);
     this.#log.markDead(offset);
@@ -262,7 +268,10 @@ export class Leaf implements Expiring {
     return this.#log.write(this.#keys.offsetAt(index), size, target, targetOffset);
   }
 
-  /** The value of the record at `index`, if it is stored out of line. */
+  /**
+   * Returns the value of the record at `index` if it is stored out of line, that is, in a buffer of
+   * its own.
+   */
   outOfLineValue(index: number): ByteSpan | undefined {
     return this.#log.outOfLineValue(this.#keys.offsetAt(index));
   }

@@ -38,7 +38,10 @@ export class MigratedRecords {
   /** Start offset of each record, followed by the end offset of the last. */
   readonly #offsets = [0];
 
-  /** Throws `MalformedDataError` if the chunk is invalid. */
+  /**
+   * Decodes a chunk and gives all its records the key version `version`. Throws
+   * `MalformedDataError` if the chunk is invalid.
+   */
   constructor(chunk: Uint8Array, version: number) {
     this.version = version;
     const encodedVersion = new Uint8Array(varintSize(version));

@@ -119,7 +119,10 @@ function areCredentialsValid(session: RedisSession, user: string, password: Uint
   );
 }
 
-/** Compares all of `candidate`, so that timing does not reveal how much of it is correct. */
+/**
+ * Compares two byte strings. It always reads all of `candidate`, so that timing does not reveal how
+ * much of it is correct.
+ */
 function constantTimeEquals(secret: Uint8Array, candidate: Uint8Array): boolean {
   let difference = secret.length ^ candidate.length;
   for (let index = 0; index < candidate.length; index++) {

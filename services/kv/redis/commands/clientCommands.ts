@@ -210,7 +210,7 @@ const setLibrary: CommandHandler = (request, session) => {
   session.reply(ok);
 };
 
-/** CLIENT REPLY. Only ON produces a visible reply. */
+/** Handles CLIENT REPLY ON, OFF or SKIP. The client receives the `OK` only for ON. */
 const setReplyMode: CommandHandler = (request, session) => {
   const { client } = session;
   const word = keyword(request, 2);
@@ -227,7 +227,7 @@ const setReplyMode: CommandHandler = (request, session) => {
   }
 };
 
-/** CLIENT NO-EVICT and NO-TOUCH. The flags are stored but have no effect. */
+/** Creates the handler of CLIENT NO-EVICT or NO-TOUCH. The flags are stored but have no effect. */
 const setClientFlag =
   (flag: 'isNoEvict' | 'isNoTouch'): CommandHandler =>
   (request, session) => {

@@ -36,7 +36,7 @@ export interface ClusterView {
   readonly ownAddress: string;
 }
 
-/** CLUSTER SLOTS: for each slot range, its bounds and its nodes. */
+/** Builds the reply to CLUSTER SLOTS, which lists the bounds and the nodes of each slot range. */
 function slotsReply(view: ClusterView): Reply {
   const nodes = nodesOf(view);
   const ranges = view.groups.flatMap((group) =>
@@ -54,7 +54,7 @@ function slotsReply(view: ClusterView): Reply {
   );
 }
 
-/** CLUSTER SHARDS: for each group, its slots and its nodes. */
+/** Builds the reply to CLUSTER SHARDS, which lists the slots and the nodes of each group. */
 function shardsReply(view: ClusterView): Reply {
   const nodes = nodesOf(view);
   return array(
@@ -80,13 +80,19 @@ function shardsReply(view: ClusterView): Reply {
   );
 }
 
-/** CLUSTER NODES: one line per process, with the slots of the groups that it leads. */
+/**
+ * Builds the reply to CLUSTER NODES: one line per process, with the slots of the groups that it
+ * leads.
+ */
 function nodesReply(view: ClusterView): Reply {
   const lines = nodesOf(view).map((node) => formatNode(node, view));
   return verbatim(lines.map((line) => `${line}\n`).join(''));
 }
 
-/** CLUSTER REPLICAS: the followers of a process. Returns undefined for an unknown id. */
+/**
+ * Builds the reply to CLUSTER REPLICAS, which lists the followers of a process. Returns undefined
+ * for an unknown id.
+ */
 function replicasReply(view: ClusterView, id: string): Reply | undefined {
   const nodes = nodesOf(view);
   if (!nodes.some(({ server }) => server.id === id)) return undefined;
@@ -192,7 +198,10 @@ function replyWithTopology(session: RedisSession, format: (view: ClusterView) =>
   });
 }
 
-/** A handler for a topology command. It marks the client as cluster-aware, enabling `MOVED`. */
+/**
+ * Creates the handler of a command that describes the cluster's topology. The handler marks the
+ * client as cluster-aware, so that it may get `MOVED` redirects.
+ */
 const topologyHandler =
   (format: (view: ClusterView) => Reply): CommandHandler =>
   (_request, session) => {

@@ -99,7 +99,8 @@ const commandSyntax: Readonly<Record<string, string>> = {
 };
 
 /**
- * Redis argument types by placeholder. Others are strings, unless listed in `integerPlaceholders`.
+ * The Redis argument type of each placeholder in the syntax. A placeholder that is not listed here
+ * or in `integerPlaceholders` is a string.
  */
 const placeholderTypes: Readonly<Record<string, string>> = {
   key: 'key',

@@ -77,7 +77,10 @@ function reject(error: Reply, session: RedisSession): void {
   session.reply(error);
 }
 
-/** Like `reject`, for a known command. A rejected EXEC discards its transaction. */
+/**
+ * Replies to a known command with an error, and makes the open transaction, if any, fail. If the
+ * command is EXEC, discards the transaction instead.
+ */
 function rejectCommand({ name }: RedisCommand, error: Reply, session: RedisSession): void {
   if (name !== 'exec') return reject(error, session);
   endTransaction(session.client);
@@ -127,7 +130,8 @@ function rejectUnknown(request: Request, session: RedisSession): void {
   const name = argumentText(request, 0);
   const lower = name.toLowerCase();
   if (lower === 'post' || lower === 'host:') {
-    // This is an HTTP request, perhaps from a tricked browser. Execute none of its other lines.
+    // This is an HTTP request, perhaps from a browser that a web page has directed to this port.
+    // Close the connection, so that its other lines are not run as commands.
     session.end();
     return;
   }
@@ -158,7 +162,10 @@ export function findCommand(request: Request): RedisCommand | undefined {
   return match;
 }
 
-/** The mask keeps the hash a small integer, which V8 does not box. */
+/**
+ * Adds a byte to the hash of a command name. The mask keeps the hash a small integer, which V8 does
+ * not box.
+ */
 const nextHash = (hash: number, byte: number) => (hash * 31 + byte) & 0xfffffff;
 
 const lowerCase = (byte: number) => (byte >= 0x41 && byte <= 0x5a ? byte | 0x20 : byte);

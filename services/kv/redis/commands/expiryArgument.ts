@@ -11,7 +11,7 @@ export interface ExpiryRules {
   readonly unitMs: 1 | 1000;
   /** The time that the argument is relative to, in ms: the wall clock, or 0 if it is absolute. */
   readonly originMs: number;
-  /** Whether values of zero or less are allowed. SET rejects them. */
+  /** Whether an expiry of zero or less is allowed. EXPIRE allows it, and SET does not. */
   readonly mayBePast: boolean;
   /** The command's name, for the error message. */
   readonly command: string;

@@ -73,8 +73,8 @@ function namedCommands(
 }
 
 /**
- * An entry of COMMAND INFO: name, arity, flags, first key, last key, step, ACL categories, tips,
- * key specifications and subcommands.
+ * Builds a command's entry in COMMAND INFO: name, arity, flags, first key, last key, step, ACL
+ * categories, tips, key specifications and subcommands.
  */
 function describe(entry: RedisCommand): Reply {
   const isFast = entry.flags.includes('fast');

@@ -41,7 +41,7 @@ const type: CommandHandler = (request, session) =>
 const persist: CommandHandler = (request, session) =>
   session.execute(commandFromRequest(operation.persist, 0, request));
 
-/** EXPIRE, PEXPIRE, EXPIREAT, PEXPIREAT. */
+/** Creates the handler of EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT. */
 const expireHandler =
   (name: string, unitMs: 1 | 1000, isRelative: boolean): CommandHandler =>
   (request, session) => {

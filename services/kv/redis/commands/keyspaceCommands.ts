@@ -43,7 +43,8 @@ const scan: CommandHandler = (request, session) => {
   const options = parseScanOptions(request);
   if ('error' in options) return session.reply(options.error);
   const { pattern, count, isString } = options;
-  // Nothing can match if the cursor is beyond every key hash, or if the type is not string.
+  // Nothing can match if the cursor is beyond every key hash, or if TYPE asks for anything but
+  // strings.
   if (BigInt(cursor) > BigInt(Number.MAX_SAFE_INTEGER) || !isString) {
     return session.reply(emptyScanReply);
   }

@@ -47,7 +47,8 @@ const members: CommandHandler = (request, session) => {
 };
 
 /**
- * RAFTCHART SHARDS and RAFTCHART PLAN `{"type":"leave","groups":["main/3"]}` reply asynchronously.
+ * Handles RAFTCHART SHARDS. It replies asynchronously, as does RAFTCHART PLAN
+ * `{"type":"leave","groups":["main/3"]}` below.
  */
 const shards: CommandHandler = (_request, session) => {
   const { admin } = session.frontEnd.port;

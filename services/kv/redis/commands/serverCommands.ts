@@ -132,7 +132,7 @@ const time: CommandHandler = (_request, session) => {
   session.reply(array([bulkText(String(Math.floor(ms / 1000))), bulkText(String(microseconds))]));
 };
 
-/** ROLE: always reports a master without replicas. */
+/** Handles ROLE. It always reports a master without replicas. */
 const role: CommandHandler = (_request, session) =>
   session.reply(array([bulkText('master'), integer(0), emptyArray]));
 

@@ -16,7 +16,10 @@ import {
 } from './command.js';
 import { type ExpiryRules, parseExpiry } from './expiryArgument.js';
 
-/** Each option's flag, and the flags that conflict with it. */
+/**
+ * Maps each option of SET that takes no argument to its flag, and to the flags that conflict with
+ * it.
+ */
 const setOptions: Readonly<Record<string, { flag: number; conflicts: number }>> = {
   nx: { flag: setFlag.ifAbsent, conflicts: setFlag.ifPresent },
   xx: { flag: setFlag.ifPresent, conflicts: setFlag.ifAbsent },
@@ -41,7 +44,8 @@ function encodeSetWithOptions(
   for (let index = 3; index < request.count; index++) {
     const word = keyword(request, index);
     if (Object.hasOwn(expiryOptions, word)) {
-      // An expiry option may be repeated, and the last one wins. Different ones conflict.
+      // The same expiry option may be repeated, and its last value wins. Two different expiry
+      // options are a syntax error.
       const isConflict = expiry !== undefined && expiry.option !== word;
       if (isConflict || (flags & setFlag.keepExpiry) !== 0 || index + 1 >= request.count) {
         return { error: syntaxError };
@@ -107,7 +111,7 @@ const set: CommandHandler = (request, session) => {
   else session.execute(parsed.command);
 };
 
-/** SETEX and PSETEX, whose expiry precedes the value. */
+/** Creates the handler of SETEX or PSETEX, whose expiry argument precedes the value. */
 const setExpiring =
   (name: string, unitMs: 1 | 1000): CommandHandler =>
   (request, session) => {
@@ -125,7 +129,7 @@ const setAll =
     else session.execute(commandFromRequest(opcode, 0, request));
   };
 
-/** GETEX. Without an option, it is a plain read. */
+/** Handles GETEX. Without an option, it is a plain read. */
 const getExpiring: CommandHandler = (request, session) => {
   if (request.count === 2) return session.query(commandFromRequest(operation.get, 0, request));
   const parsed = encodeGetEx(request, session.frontEnd.port.wallMs());
@@ -145,7 +149,7 @@ const setRange: CommandHandler = (request, session) => {
   else session.execute(commandFromRequest(operation.setRange, 0, request));
 };
 
-/** INCR and DECR. */
+/** Creates the handler of INCR or DECR. */
 const incrementByOne =
   (amount: '1' | '-1'): CommandHandler =>
   (request, session) =>

@@ -128,7 +128,8 @@ const exec: CommandHandler = (_request, session) => {
   if (transaction.isAborted) return session.reply(execAborted);
   if (transaction.isLocal && watchedKeys === undefined) return execLocally(transaction, session);
   const { command, setVersions } = transaction.encode(watchedKeys?.entries ?? []);
-  // Suspend parsing: a deferred HELLO or CLIENT REPLY affects the requests after EXEC.
+  // Suspend parsing until the queued commands have run, because a queued HELLO or CLIENT REPLY
+  // affects the requests after EXEC.
   const resume = transaction.hasDeferred ? session.suspend() : undefined;
   session.execute(command, {
     beforeSubmit: setVersions,

@@ -4,7 +4,7 @@
  */
 import { latin1 } from '../../protocol/latin1.js';
 
-/** The value `digits / 10^places`. */
+/** A decimal number whose value is `digits / 10^places`. */
 export interface Decimal {
   readonly digits: bigint;
   readonly places: number;
@@ -34,7 +34,9 @@ export function parseDecimal(
   return places >= 0 ? { digits, places } : { digits: digits * 10n ** BigInt(-places), places: 0 };
 }
 
-/** Returns the sum without trailing zeros, or undefined if it is too large. */
+/**
+ * Returns the sum as text without trailing zeros after the point, or undefined if it is too large.
+ */
 export function addDecimals(left: Decimal, right: Decimal): string | undefined {
   const places = Math.max(left.places, right.places);
   const scaled = ({ digits, places: ownPlaces }: Decimal) =>

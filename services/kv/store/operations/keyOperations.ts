@@ -45,7 +45,7 @@ export const persist: KvOperation = (keyspace, command, version) => {
   return oneReply;
 };
 
-/** RENAME and RENAMENX. The expiry moves with the value. */
+/** Implements RENAME and RENAMENX. The new key keeps the old key's expiry. */
 export const rename: KvOperation = (keyspace, command, version) => {
   const from = readArgument(command);
   const to = readArgument(command);
@@ -58,7 +58,10 @@ export const rename: KvOperation = (keyspace, command, version) => {
   return ifAbsent ? oneReply : ok;
 };
 
-/** COPY. Long values are copied too, because APPEND would otherwise extend a shared buffer. */
+/**
+ * Implements COPY. It duplicates the bytes even of long values, because APPEND would otherwise
+ * extend a buffer that both keys share.
+ */
 export const copy: KvOperation = (keyspace, command, version) => {
   const from = readArgument(command);
   const to = readArgument(command);
@@ -77,8 +80,8 @@ export const exists: KvOperation = (keyspace, command) => {
 };
 
 /**
- * TTL and related commands. Log time does not advance without writes, so the remaining time is
- * measured from the caller's clock if that is later.
+ * Implements TTL and related commands. Log time does not advance without writes, so the remaining
+ * time is measured from the caller's clock if that is later.
  */
 export const expiry: KvOperation = (keyspace, command) => {
   const item = keyspace.get(readArgument(command));

@@ -104,7 +104,10 @@ export const keys: KvOperation = (keyspace, command) => {
   return bytes <= replyBytesMax ? array(matches) : tooManyKeys;
 };
 
-/** RANDOMKEY. The argument divided by 2^32 is the key's relative position in the keyspace. */
+/**
+ * Implements RANDOMKEY. The argument divided by 2^32 gives the relative position, between 0 and 1,
+ * of the key to return.
+ */
 export const randomKey: KvOperation = (keyspace, command) => {
   const fraction = Number(command.integer()) / 2 ** 32;
   const ranges = readRanges(command) ?? [allSlots];
@@ -114,7 +117,7 @@ export const randomKey: KvOperation = (keyspace, command) => {
 
 const allSlots = { first: 0, last: slotCount - 1 };
 
-/** Approximate framing overhead of a key in a reply. */
+/** The approximate number of bytes that a key takes in a reply in addition to its own length. */
 const keyFramingBytes = 5;
 
 const keyReply = ({ bytes, start, end }: ByteSpan) => bulk(bytes, start, end);

@@ -69,8 +69,8 @@ export const append: KvOperation = (keyspace, command, version) => {
 };
 
 /**
- * Appends in place if a long value has spare capacity. Bytes that were already returned in replies
- * do not change.
+ * Returns a stored value with `suffix` appended. A long value with spare capacity is extended in
+ * place, which leaves the bytes already returned in replies unchanged.
  */
 function concatenate(item: StoredValue, suffix: ByteSpan, length: number): Value {
   const isOutOfLine = length >= outOfLineBytesMin;
@@ -101,7 +101,7 @@ export const increment: KvOperation = (keyspace, command, version) => {
   return integer(sum);
 };
 
-/** INCRBYFLOAT. The sum is stored as exact decimal text. */
+/** Implements INCRBYFLOAT. The sum is stored as exact decimal text. */
 export const incrementDecimal: KvOperation = (keyspace, command, version) => {
   const key = readArgument(command);
   const { bytes, start, end } = readArgument(command);
@@ -182,7 +182,7 @@ export const length: KvOperation = (keyspace, command) => {
   return item === undefined ? zeroReply : integer(item.end - item.start);
 };
 
-/** GETRANGE. Both bounds are inclusive, and negative bounds count from the end. */
+/** Implements GETRANGE. Both bounds are inclusive, and negative bounds count from the end. */
 export const getRange: KvOperation = (keyspace, command) => {
   const item = keyspace.get(readArgument(command));
   const first = Number(command.integer());
