@@ -40,7 +40,7 @@ import { type Job, job } from './job/job.js';
 /** The replicated state machine of a MapReduce coordinator, for its servers and its clients. */
 export const mapReduceMachines = replicate({ job, board });
 
-/** The key of the cluster's single board. */
+/** The actor key of the board, the cluster's single queue of unfinished jobs. */
 export const boardKey = 'main';
 
 /** Returns the replicated actor logic of the named job. */

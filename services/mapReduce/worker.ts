@@ -54,7 +54,8 @@ export async function workOnce(options: WorkerOptions): Promise<JobSnapshot | un
 }
 
 function failureEvent(token: number, error: unknown): JobEvent {
-  // Truncate before sending, because an oversized command would be rejected forever.
+  // Truncate the error message before sending it, because an oversized command would be rejected on
+  // every retry.
   const reason = errorMessageOf(error).slice(0, reasonLengthMax);
   const failed = { type: 'failed', token, reason } as const;
   return error instanceof RecordFailure ? { ...failed, record: error.record } : failed;

@@ -25,7 +25,7 @@ export const noExpiry = Number.POSITIVE_INFINITY;
 /** Values of at least this size get their own buffer, so that compaction need not copy them. */
 export const outOfLineBytesMin = 4 * 1024;
 
-/** A transient view of `bytes[start, end)`. It must not be retained. */
+/** A temporary view of `bytes[start, end)`. The receiver must not keep a reference to it. */
 export interface ByteSpan {
   readonly bytes: Uint8Array;
   readonly start: number;
@@ -40,13 +40,16 @@ export interface Value extends ByteSpan {
    * `end`.
    */
   readonly isOutOfLine?: boolean;
-  /** Set if the value is borrowed from a command's buffer. */
+  /** Set if the value's bytes still lie in the buffer of the command that wrote them. */
   readonly borrowed?: BorrowedValue | undefined;
 }
 
 /** Values of at least this size are borrowed from their command's buffer instead of copied. */
 const borrowedBytesMin = 64 * 1024;
-/** A value is not borrowed if more than this fraction of the buffer is other data. */
+/**
+ * A value is copied out of its command's buffer if more than this fraction of that buffer is other
+ * data.
+ */
 const wastedFractionMax = 1 / 8;
 
 /** Prepares a command's argument for storage. The command's bytes must not change afterwards. */
@@ -120,7 +123,10 @@ export class StoredValue implements Value {
     this.borrowed = borrowed;
   }
 
-  /** The reply to GET, as a view. It retains the leaf's buffer, so it must not be kept for long. */
+  /**
+   * The reply to GET, as a view into the store's memory. The view keeps a whole buffer of records
+   * alive, so it must not be held for long.
+   */
   get value(): Reply {
     return this.borrowed?.reply ?? this.bytes.subarray(this.start - 1, this.end);
   }

@@ -40,7 +40,7 @@ export class RecordLog {
   /** Out-of-line values, by the offset of their record. */
   #outOfLineValues: Map<number, Value> | undefined;
   #outOfLineBytes = 0;
-  /** Highest version of any record. */
+  /** The highest version of any record appended to this log. */
   #versionMax = 0;
   /**
    * Whether a frozen leaf shares this log's buffer. That leaf also shares the out-of-line values
@@ -102,12 +102,18 @@ export class RecordLog {
     return offset;
   }
 
-  /** Ensures capacity for `size` more bytes. May update the offsets in `keys`. */
+  /**
+   * Ensures capacity for `size` more bytes. This may move the records, and then updates their
+   * offsets in `keys`.
+   */
   #reserve(keys: LeafKeys, size: number): void {
     if (this.#usedBytes + size > this.#bytes.length) this.#reallocate(keys, size);
   }
 
-  /** Marks the record at `offset` as dead. */
+  /**
+   * Marks the record at `offset` as overwritten or removed, so that compaction can reclaim its
+   * bytes.
+   */
   markDead(offset: number): void {
     this.#deadBytes += this.#recordEnd(offset) - offset;
     const outOfLine = this.#outOfLineValues?.get(offset);
@@ -189,7 +195,10 @@ export class RecordLog {
     return outOfLine === undefined ? size : size - 1 + valueSize(outOfLine);
   }
 
-  /** Writes a record of `size` bytes in snapshot format. Returns the end offset. */
+  /**
+   * Copies the record at `offset` to `target` in snapshot format, where it takes `size` bytes.
+   * Returns the end offset in `target`.
+   */
   write(offset: number, size: number, target: Uint8Array, targetOffset: number): number {
     const outOfLine = this.#outOfLineValues?.get(offset);
     if (outOfLine === undefined)
@@ -207,7 +216,10 @@ export class RecordLog {
     return this.#outOfLineValues?.get(offset);
   }
 
-  /** Like `write` for an out-of-line value, but omits the value's bytes, which must follow. */
+  /**
+   * Like `write`, for a record with an out-of-line value, but omits the value's bytes. The caller
+   * must write them next.
+   */
   writeHeader(offset: number, target: Uint8Array, targetOffset: number): number {
     const outOfLine = this.#outOfLineValues!.get(offset)!;
     // The empty value field takes one byte.

@@ -34,7 +34,7 @@ export function readRanges(command: CommandReader): readonly Shards[] | undefine
   return ranges;
 }
 
-/** Counts the keys in the ranges. */
+/** Counts the keys that belong to the given slot ranges. */
 export function countKeysIn(keyspace: Keyspace, ranges: readonly Shards[]): number {
   let count = 0;
   for (const range of ranges) {

@@ -38,7 +38,7 @@ const transactionResultType = 0;
 /** First byte of the result of a read validation. No reply type uses it. */
 const readingsResultType = 1;
 
-/** Opcodes with several keys, grouped by the positions of the keys among the arguments. */
+/** The opcodes of commands that name several keys, grouped by which arguments are the keys. */
 const keysInEveryArgument = new Set<number>([operation.remove, operation.exists, operation.getAll]);
 const keysInEverySecondArgument = new Set<number>([operation.setAll, operation.setAllIfAbsent]);
 const keysInFirstTwoArguments = new Set<number>([operation.rename, operation.copy]);
@@ -85,7 +85,7 @@ function slotsOfSpan(bytes: Uint8Array, start: number, end: number): readonly nu
     );
     return slots.length > 1 ? [...new Set(slots)] : slots;
   } catch (error) {
-    // Executing the command will report that it is malformed.
+    // Report no slots for a malformed command. It gets an error reply when it is executed.
     if (error instanceof MalformedDataError) return [];
     throw error;
   }
@@ -242,7 +242,9 @@ export function fitSlots(keyspace: Keyspace, slots: Shards, bytesMax: number): n
   return Math.max(slots.first, slotOfHash(Math.min(firstExcludedHash ?? end, end)) - 1);
 }
 
-/** Imports a chunk from `exportSlots`. Its keys get `version`. */
+/**
+ * Stores the records of a chunk from `exportSlots`, and sets the version of each key to `version`.
+ */
 export function importSlots(keyspace: Keyspace, chunk: Uint8Array, version: number): void {
   keyspace.putRecords(new MigratedRecords(chunk, version));
 }
@@ -253,7 +255,10 @@ export function dropSlots(keyspace: Keyspace, slots: Shards): void {
   keyspace.removeHashRange(begin, end);
 }
 
-/** Encodes a Redis Cluster redirect. It names a group instead of an address. */
+/**
+ * Encodes a Redis Cluster redirect (MOVED or TRYAGAIN). Its target `to` is the name of a Raft
+ * group, not a network address.
+ */
 export function encodeRedirect(reason: 'busy' | 'moved', slot: number, to: string): Reply {
   if (reason === 'moved') return errorReply(`MOVED ${slot} ${to}`);
   return errorReply(`TRYAGAIN slot ${slot} is on its way to ${to}`);
@@ -263,7 +268,8 @@ const redirectPattern = /^(MOVED|TRYAGAIN) (?:slot )?(\d+)(?:.* (\S+))?/u;
 
 /** Decodes a reply of `encodeRedirect`. Returns undefined for any other reply. */
 export function decodeRedirect(reply: Reply): ShardObjection | undefined {
-  // Fast path: few replies are errors that start with M or T.
+  // Fast path: a redirect is an error reply that starts with M (MOVED) or T (TRYAGAIN), and few
+  // other replies do.
   if (reply[0] !== replyType.error || (reply[1] !== 0x4d && reply[1] !== 0x54)) return undefined;
   const text = new TextDecoder().decode(reply.subarray(1));
   const [, code, slot, to = ''] = redirectPattern.exec(text) ?? [];

@@ -13,8 +13,8 @@ const headerBytes = 2;
 const versionBytes = 8;
 
 /**
- * Initial buffer size, enough for most transactions. Off-heap buffers are expensive to allocate and
- * free, so one is pooled for the next transaction.
+ * The initial buffer size, enough for most transactions. Off-heap buffers are expensive to allocate
+ * and free, so one buffer of this size is kept for the next transaction.
  */
 const pooledBufferBytes = 1024;
 let pooledBuffer: Uint8Array | undefined;

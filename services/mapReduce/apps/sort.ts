@@ -4,7 +4,10 @@
  */
 import type { MapReduceApp } from '../job/app.js';
 
-/** Only ASCII is spread over the partitions. All other lines go to the last one. */
+/**
+ * The number of ASCII characters. Lines that start with one are spread over the partitions; all
+ * other lines go to the last partition.
+ */
 const asciiCount = 128;
 
 export const sort: MapReduceApp<number> = {

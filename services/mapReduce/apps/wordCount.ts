@@ -2,7 +2,7 @@
 import type { MapReduceApp } from '../job/app.js';
 import { WordTable } from './wordTable.js';
 
-/** Reused by all map calls, so that V8 keeps its optimized code. */
+/** The word counter that all map calls share, so that V8 keeps its optimized code. */
 const table = new WordTable();
 
 export const wordCount: MapReduceApp<number> = {

@@ -9,12 +9,15 @@ const decoder = new TextDecoder();
 
 /** The number of bytes scanned at a time. The buffer grows for longer words. */
 const scanBytes = 16 * 1024;
-/** Terminates each stored word. */
+/** The newline byte, which terminates each stored word. */
 const lineEnd = 10;
 /** The layout of an entry: the word's hash, its offset in the word buffer, and its count. */
 const [hashField, offsetField, countField, entryWidth] = [0, 1, 2, 3];
 
-/** Character classes. A letter starts a word; a mark or joiner can only continue one. */
+/**
+ * The character classes. A letter can start a word. A combining mark or zero-width joiner
+ * (`joiner`) can only continue a word.
+ */
 const [nonLetter, letter, joiner] = [0, 1, 2];
 /** The character classes of the code points below 0x3000. */
 let characterClasses: Uint8Array | undefined;

@@ -96,7 +96,8 @@ async function* withHead(
   try {
     yield* convert(await peek(headLength(await peek(headBytes))), all());
   } finally {
-    // Closes the input. Not awaited, because a read of a silent pipe may still be pending.
+    // Close the input without awaiting the result, because a read from an idle pipe may still be
+    // pending.
     iterator.return?.().catch(() => {});
   }
 }

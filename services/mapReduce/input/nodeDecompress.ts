@@ -14,7 +14,10 @@ export type Bytes = AsyncIterable<Uint8Array>;
 /** The error for corrupt input that the decompressor itself does not report. */
 class CorruptInput extends Error {}
 
-/** Yields the contents of all members or frames. Rejects, naming the input, if it is corrupt. */
+/**
+ * Yields the decompressed contents of all gzip members or zstd frames. If the input is corrupt,
+ * rejects with an error that names it.
+ */
 export async function* decompress(
   input: Bytes,
   compression: Compression,
@@ -109,7 +112,10 @@ function* zstdFields(offset: number): Generator<Field, void, number> {
   if (hasChecksum) yield { length: 4 };
 }
 
-/** Cuts the chunks at the ends of frames. Rejects unless the input consists of whole frames. */
+/**
+ * Yields the input in chunks that never cross the end of a zstd frame. Rejects unless the input
+ * consists of whole frames.
+ */
 async function* splitAtZstdFrames(input: Bytes): AsyncGenerator<Uint8Array> {
   let [offset, frameOffset] = [0, 0];
   let frame = zstdFields(0);

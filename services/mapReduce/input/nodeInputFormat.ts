@@ -7,10 +7,12 @@ import { TextDecoder } from 'node:util';
 import { bomEncoding } from '../../../actors/textEncoding.js';
 import { JobRefused } from '../job/jobRefused.js';
 
-/** The usual length of the head, in bytes. */
+/** How many bytes at the start of an input are normally read to detect its format. */
 export const headBytes = 16 * 1024;
 const longHeadBytes = 1024 * 1024;
-/** All signatures lie within this many bytes. */
+/**
+ * The signature of every known file format lies within this many bytes from the start of the file.
+ */
 const signatureBytes = 512;
 
 export interface InputDescription {
@@ -27,7 +29,10 @@ const extractWith = (command: string): string =>
   `extract it first, with ${command}, and use its files as the input`;
 const exportAsText = 'export its contents as text first';
 
-/** Each signature is matched against the first bytes, read as Latin-1. */
+/**
+ * The file formats that cannot be used as input. Each signature is matched against the file's first
+ * bytes, read as Latin-1.
+ */
 // oxlint-disable no-control-regex
 const unsupportedFormats: readonly (readonly [what: string, sign: RegExp, remedy: string])[] = [
   // Also match tar files without "ustar": their first header has a padded name, a mode and a

@@ -33,9 +33,12 @@ export type Output = string | number | undefined | Iterable<string | number>;
 interface AppBase<V extends Json> {
   /** Called once per key, with all its values. The values are streamed and can be read once. */
   reduce(key: string, values: Iterable<V>): Output | Promise<Output>;
-  /** The combiner: merges two values of one key on the map side, to reduce intermediate data. */
+  /** Merges two values of one key within a map task, so that there is less intermediate data. */
   combine?(a: V, b: V): V;
-  /** The partitioner: maps a key to an output from 0 to `parts - 1`. Default: a hash of the key. */
+  /**
+   * Chooses the output file for a key, as an index from 0 to `parts - 1`. Default: a hash of the
+   * key.
+   */
   partition?(key: string, parts: number): number;
   /** Orders the keys within an output, like a `sort` callback. Default: by UTF-16 code units. */
   compare?(a: string, b: string): number;

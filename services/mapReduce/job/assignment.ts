@@ -8,12 +8,21 @@ import type { ByteRange, JobPlan } from './jobPlan.js';
 export interface Assignment {
   readonly stage: JobStage;
   readonly task: number;
-  /** Identifies this attempt, and is part of the names of its files. */
+  /**
+   * The id of this attempt at the task. It is part of the names of the files that the attempt
+   * writes.
+   */
   readonly token: number;
   readonly plan: JobPlan;
-  /** The winning attempt's token for each map task. Used by reduce tasks. */
+  /**
+   * For each map task, the token of the attempt that completed it. Reduce tasks read the files of
+   * those attempts.
+   */
   readonly maps: readonly number[];
-  /** The winning attempt's token for each reduce task. Used by the publish task. */
+  /**
+   * For each reduce task, the token of the attempt that completed it. The publish task moves the
+   * outputs of those attempts.
+   */
   readonly reduces: readonly number[];
   /** The byte ranges of the input records that this attempt must skip, in no particular order. */
   readonly leftOut: readonly ByteRange[];

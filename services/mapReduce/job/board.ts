@@ -10,7 +10,7 @@ export type BoardEvent =
   | { readonly type: 'post'; readonly job: string }
   | { readonly type: 'remove'; readonly job: string };
 
-/** The maximum number of jobs on the board. */
+/** The maximum number of unfinished jobs in the cluster's queue. */
 export const jobsMax = 1_000;
 
 /** The statechart of the job queue. Posting and removing a job are idempotent. */

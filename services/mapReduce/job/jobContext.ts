@@ -26,7 +26,10 @@ export interface TaskRecord extends ByteRange {
   readonly task: number;
 }
 
-/** A record, or a task's whole split, that was skipped. */
+/**
+ * An input record, or a task's whole input split, that was skipped because the map function failed
+ * on it.
+ */
 export interface Skipped extends TaskRecord {
   readonly reason: string;
 }
@@ -34,11 +37,20 @@ export interface Skipped extends TaskRecord {
 export interface JobContext {
   /** The job's plan. Undefined until the job is submitted. */
   readonly plan: JobPlan | undefined;
-  /** The winning attempt's token for each map task. Empty until all map tasks are done. */
+  /**
+   * For each map task, the token of the attempt that completed it. Empty until all map tasks are
+   * done.
+   */
   readonly maps: readonly number[];
-  /** The winning attempt's token for each reduce task. Empty until all reduce tasks are done. */
+  /**
+   * For each reduce task, the token of the attempt that completed it. Empty until all reduce tasks
+   * are done.
+   */
   readonly reduces: readonly number[];
-  /** The winning attempt's token for each task of the current stage, or 0 if it is unfinished. */
+  /**
+   * For each task of the current stage, the token of the attempt that completed it, or 0 if the
+   * task is unfinished.
+   */
   readonly tasks: readonly number[];
   /** The number of completed tasks in the current stage. */
   readonly doneCount: number;

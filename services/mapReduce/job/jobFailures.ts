@@ -9,7 +9,10 @@ import type { JobContext, JobEventOf, Skipped, TaskRecord } from './jobContext.j
 import { type ByteRange, formatLocation, splitOf } from './jobPlan.js';
 import { finishTask, skippedToken } from './jobTasks.js';
 
-/** The maximum number of skipped records and splits per job. One more fails the job. */
+/**
+ * The maximum number of skipped records and splits per job. The job fails if it would have to skip
+ * more.
+ */
 export const skippedMax = 1_000;
 /**
  * Once a failing record is known, a task gets at least this many attempts. The first crash of a
@@ -37,7 +40,8 @@ export function failAttempt(before: JobContext, event: JobEventOf<'failed'>): Jo
     // A timed-out attempt's task has already been requeued.
     again: isLate ? before.again : [...before.again, task],
   };
-  // The attempt started before this record was skipped, so its failure is not counted.
+  // If the record has since been marked as skipped, do not count this failure: the attempt started
+  // before that decision.
   if (
     record !== undefined &&
     context.skipped.some((skippedRecord) => isSameRecord(skippedRecord, record))
@@ -63,7 +67,7 @@ function recordOf(
     : undefined;
 }
 
-/** Records are identified by their task and start offset. */
+/** Whether two input records are the same, that is, have the same task and start offset. */
 function isSameRecord(record: TaskRecord, other: TaskRecord): boolean {
   return record.task === other.task && record.from === other.from;
 }
@@ -82,7 +86,10 @@ function suspectRecord(context: JobContext, record: TaskRecord, failure: Failure
   );
 }
 
-/** Counts a failure. At the attempt limit, skips the task's split or fails the job. */
+/**
+ * Counts a failed attempt at a task. If the task has reached its attempt limit, skips the task's
+ * split or fails the job.
+ */
 function countFailure(context: JobContext, task: number, failure: Failure): JobContext {
   const { plan, maps, failures } = context;
   const { attemptsMax, isSkipping } = plan!;

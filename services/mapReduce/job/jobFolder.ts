@@ -27,7 +27,7 @@ export class JobFolder {
     return `${this.path}/mr-${map}-${reduce}.${token}`;
   }
 
-  /** A sorted run that an attempt spilled to disk. */
+  /** The path of the temporary file to which an attempt spills one sorted run of pairs. */
   spill(token: number, run: number, reduce: number): string {
     return `${this.path}/spill-${token}-${run}-${reduce}`;
   }

@@ -22,7 +22,7 @@ export interface InputFile {
   readonly parts?: readonly InputPart[] | undefined;
 }
 
-/** A file that is mapped without splitting. */
+/** An input file that one map task reads in full. */
 export interface InputPart extends InputFile {
   /**
    * Whether the file must be decoded from its start: it is compressed, is not UTF-8, or has CR line
@@ -74,7 +74,9 @@ export const planDefaults = {
   isSkipping: false,
 } as const;
 
-/** Limits on a plan, which is part of the replicated state. */
+/**
+ * The size limits of a job plan. They are needed because the plan is part of the replicated state.
+ */
 export const planLimits = {
   mapTasksMax: 20_000,
   reduceCountMax: 1_000,
@@ -101,7 +103,7 @@ export function formatLocation({ name, from, to }: Split): string {
 }
 
 function splitCountOf({ bytes }: InputFile, splitBytes: number): number {
-  // An empty file is one split too, because the map function may use its name.
+  // An empty file still gets one split, because the map function may use the file's name.
   return Math.max(1, Math.ceil(bytes / splitBytes));
 }
 

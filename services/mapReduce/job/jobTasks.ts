@@ -101,8 +101,8 @@ export function assignTask(context: JobContext, worker: string): Partial<JobCont
 /** Completes a task: the attempt with this token wins, so later stages read its files. */
 export function completeAttempt(context: JobContext, token: number): Partial<JobContext> {
   const { task, leftOut } = context.attempts.find((attempt) => attempt.token === token)!;
-  // Records that were marked as skipped after this attempt started were processed by it after all,
-  // so remove them from the list.
+  // This attempt successfully processed any records that were marked as skipped after it started,
+  // so remove those records from the skipped list.
   let kept = 0;
   const skipped = context.skipped.filter((item) => item.task !== task || kept++ < leftOut);
   return { ...finishTask(context, task, token), skipped };
@@ -119,13 +119,16 @@ export function finishTask(context: JobContext, task: number, token: number): Pa
   };
 }
 
-/** The records that an attempt skips. */
+/** Returns the byte ranges of the input records that an attempt must skip. */
 export function recordsSkippedBy({ skipped }: JobContext, { task, leftOut }: Attempt): ByteRange[] {
   const ofTask = skipped.filter((item) => item.task === task);
   return ofTask.slice(0, leftOut).map(({ from, to }) => ({ from, to }));
 }
 
-/** Requeues the tasks of expired attempts. Those attempts stay valid and may still win. */
+/**
+ * Requeues the tasks of attempts that have passed their deadline. Those attempts stay valid, and
+ * may still be the first to complete their tasks.
+ */
 export function expireAttempts(context: JobContext): Partial<JobContext> {
   const isExpired = ({ isLate, untilMs }: Attempt) => !isLate && untilMs <= now();
   const expiredTasks = context.attempts.filter(isExpired).map(({ task }) => task);
@@ -143,5 +146,8 @@ export function untilFirstDeadline({ attempts }: JobContext): number {
   return Math.max(0, minOf([24 * 60 * 60 * 1_000, ...remainingMs]));
 }
 
-/** The token of a map task whose whole split was skipped. */
+/**
+ * The value that is stored instead of an attempt's token for a map task whose whole split was
+ * skipped.
+ */
 export const skippedToken = -1;

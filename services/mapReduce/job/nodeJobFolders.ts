@@ -58,7 +58,10 @@ export function readJobOwner(folder: string): JobOwner | undefined {
   }
 }
 
-/** Whether the owner has certainly exited. In case of doubt it counts as running. */
+/**
+ * Whether the process that owns a job folder has certainly exited. Returns false if that cannot be
+ * determined.
+ */
 function isCertainlyGone({ machine: ownerMachine, pid, begun }: JobOwner): boolean {
   if (ownerMachine !== machineIdentity()) return false;
   if (!isRunning(pid)) return true;
@@ -93,7 +96,10 @@ function statusFields(pid: number): readonly string[] {
   return text.slice(text.lastIndexOf(')') + 2).split(' ');
 }
 
-/** Returns an empty string on errors, because only Linux has `/proc`. */
+/**
+ * Returns the result of `read`, or an empty string if it throws, as reading `/proc` does on systems
+ * other than Linux.
+ */
 function readOrEmpty(read: () => string): string {
   try {
     return read();
@@ -200,7 +206,7 @@ function removeIfPossible(folder: string): void {
   try {
     remove(folder);
   } catch {
-    // Another job will try again.
+    // The next job that uses this output folder will try the removal again.
   }
 }
 

@@ -1,5 +1,6 @@
 /**
- * Adds the source location to errors that an app throws, because users see one line and no stack.
+ * Adds the source location to errors that a MapReduce app throws, because users see only a one-line
+ * message without a stack trace.
  */
 import { fileURLToPath } from 'node:url';
 import { type Perform, RecordFailure } from '../job/assignment.js';

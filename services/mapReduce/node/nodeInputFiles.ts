@@ -103,7 +103,8 @@ function fileOfParts(parts: readonly InputPart[], splitBytes: number): InputFile
   const [first, ...others] = parts as readonly [InputPart, ...InputPart[]];
   if (others.length === 0 && first.isEncoded !== true) return first;
   const bytes = parts.reduce((sum, part) => sum + Math.max(1, part.bytes), 0);
-  // Use a name that no file has, so that an older worker without `parts` support fails visibly.
+  // Give the entry a name that no file has. A worker from an older release ignores `parts`, and
+  // then fails visibly when it opens that name.
   const name = others.length === 0 ? `${first.name} (decoded)` : combinedName(first, others.length);
   return { name, bytes: Math.min(bytes, splitBytes), parts };
 }

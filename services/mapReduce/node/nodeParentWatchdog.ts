@@ -37,7 +37,7 @@ export function endWithParent(parentPid: number): void {
     workerData: parentPid,
   };
   const watchdog = new Worker(watchdogSource, options);
-  // The worker still functions without a watchdog.
+  // Ignore errors of the watchdog thread, because the worker process can run tasks without it.
   watchdog.on('error', () => {});
   watchdog.unref();
 }

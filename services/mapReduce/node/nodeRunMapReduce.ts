@@ -201,7 +201,7 @@ class Run implements MapReduceRun {
     const working = runWorkersAt(connection, { workers, memoryBytes, signal });
     let finalSnapshot: JobSnapshot | undefined;
     try {
-      // The workers end before the job only if they fail.
+      // `working` settles before the job has ended only if the workers fail.
       finalSnapshot = await Promise.race([watch.ended, working.then(() => undefined)]);
       return this.#result(finalSnapshot);
     } finally {

@@ -67,7 +67,7 @@ export async function runWorkersAt(
   options.signal.addEventListener('abort', stop);
   if (options.signal.aborted) stop();
   const workers = Array.from({ length: options.workers }, () => pool.superviseWorker());
-  // Wait for the signal even with zero workers.
+  // Include `pool.stopped`, so that this waits for the abort signal even if there are no workers.
   const pending = [pool.stopped, ...workers];
   try {
     await Promise.all(pending);
@@ -96,7 +96,7 @@ class WorkerPool {
     this.#connection = connection;
     this.#options = options;
     this.#jobEnds = new JobEndWatcher(connection);
-    // Every worker adds several abort listeners.
+    // Lift the listener limit, because every worker adds several abort listeners.
     setMaxListeners(0, this.#stop.signal);
     this.stopped = new Promise((resolve) => {
       this.#stop.signal.addEventListener('abort', () => resolve());

@@ -93,7 +93,7 @@ export interface SubmitOptions {
   readonly isLocal?: boolean;
   /** Called with a message for each orphaned job folder that was removed. */
   readonly onCleared?: ((line: string) => void) | undefined;
-  /** Aborts the submission, leaving no job. */
+  /** Aborts the submission, so that no job is left on the cluster. */
   readonly signal?: AbortSignal | undefined;
 }
 

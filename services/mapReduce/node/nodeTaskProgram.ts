@@ -13,7 +13,7 @@ import { endWithParent } from './nodeParentWatchdog.js';
 /** A message from the parent: the task to run. */
 export interface TaskRequest {
   readonly jobName: string;
-  /** The approximate size of the buffer for pairs, in bytes. Default: 64 MiB. */
+  /** The approximate size of the buffer for key-value pairs, in bytes. Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
   readonly assignment: Assignment;
 }
@@ -23,7 +23,8 @@ export type TaskReport =
   /** The process is ready for tasks. */
   | { readonly type: 'ready' }
   /**
-   * The task's output is durable. The token distinguishes this from messages that the app sends.
+   * The task has succeeded and its output is durable. The attempt's token distinguishes this report
+   * from messages that the app itself sends to the parent.
    */
   | { readonly type: 'done'; readonly token: number }
   | {

@@ -27,7 +27,10 @@ interface WorkerLoopOptions {
   readonly leaving?: AbortSignal;
   /** Returns the function that runs the named job's tasks. */
   readonly perform: (jobName: string) => Perform;
-  /** Called when the worker starts on a job, and with undefined when it stops. */
+  /**
+   * Called with a job's name when the worker starts on that job, and with undefined when it stops
+   * working on it.
+   */
   readonly onJob?: (job: string | undefined) => void;
 }
 
@@ -36,7 +39,7 @@ export interface RunWorkerOptions {
   readonly connection: ActorConnection;
   /** The worker's unique name. Default: a random one. */
   readonly worker?: string | undefined;
-  /** The approximate size of the buffer for pairs, in bytes. Default: 64 MiB. */
+  /** The approximate size of the buffer for key-value pairs, in bytes. Default: 64 MiB. */
   readonly memoryBytes?: number | undefined;
   readonly signal: AbortSignal;
 }
@@ -139,7 +142,8 @@ async function runTasks(
 }
 
 /**
- * Removes a finished job from the board. Also removes its folder, unless publishing already has.
+ * Removes a finished job from the queue. Also removes the job's folder, unless the publish task has
+ * already done so.
  */
 async function cleanUpJob(
   connection: ActorConnection,

@@ -19,7 +19,10 @@ export function processorQuota(root?: string): number | undefined {
   return lowestCgroupLimit('cpu', quotaIn, root);
 }
 
-/** The quota of one cgroup (v1 or v2): CPU time divided by the period. */
+/**
+ * Returns the CPU quota of one cgroup (v1 or v2) as a number of processors: the allowed CPU time
+ * divided by the period.
+ */
 function quotaIn(file: CgroupFileReader): number | undefined {
   const v1Files = ['cpu.cfs_quota_us', 'cpu.cfs_period_us'];
   const text = file('cpu.max') || v1Files.map(file).join(' ');

@@ -79,7 +79,7 @@ export class WorkerProcess {
     });
     this.ended = new Promise((resolve) => {
       const end = (cause: string) => resolve(this.#onEnded(cause));
-      // A process that could not be spawned may emit both events.
+      // A process that could not be spawned may emit both `error` and `exit`.
       this.#child.on('error', (error) => this.#child.pid === undefined && end(error.message));
       this.#child.once('exit', (code, signal) => end(signal ?? `exit code ${code}`));
     });

@@ -37,7 +37,10 @@ export class CurrentRecord {
     this.#listener?.(undefined);
   }
 
-  /** Restores the suspended record, if any. */
+  /**
+   * Attributes failures to the current record again after `suspend`. Does nothing if there is no
+   * current record.
+   */
   resume(): void {
     if (this.#to > 0) this.set(this.#from, this.#to);
   }

@@ -4,7 +4,7 @@
  * data, which would exceed the worker's memory budget.
  */
 
-/** The number of bytes read between collections. */
+/** Garbage is collected each time this many bytes have been read. */
 const readBytesMax = 8 * 1024 * 1024;
 
 let readBytes = 0;

@@ -44,7 +44,7 @@ export class LastGasp {
     writeSync(this.#descriptor, this.#bytes, 0, lastGaspBytes, 0);
   }
 
-  /** Writes that there is no current record. */
+  /** Notes in the file that no input record is being processed. */
   clear(): void {
     this.write(noRecord);
   }
@@ -78,7 +78,7 @@ function openUnlinkedFile(): number | 'ignore' {
   try {
     const descriptor = openSync(file, 'wx+', 0o600);
     unlinkSync(file);
-    // Allocate the space now, in case the disk fills up later.
+    // Write an empty note to allocate the file's disk space now, in case the disk fills up later.
     new LastGasp(descriptor).clear();
     return descriptor;
   } catch {

@@ -18,7 +18,10 @@ import { collectGarbage } from './nodeGarbageCollection.js';
 
 /** The longest pause between checks for unfinished map calls, in ms. Pauses grow up to this. */
 const pauseMsMax = 100;
-/** The task fails if a call may still emit after this time, in ms. */
+/**
+ * A task fails if one of its map calls could still emit pairs after the task has waited this long,
+ * in ms.
+ */
 const settleTimeoutMs = 60_000;
 
 const remedy = 'it must await all work that emits';
@@ -81,7 +84,10 @@ export class MapCalls {
     }
   }
 
-  /** Throws if a pair was emitted late, in case the app swallowed the error from `emit`. */
+  /**
+   * Throws if a map call emitted a pair after it had returned. `emit` throws the same error, but
+   * the app may have caught it.
+   */
   assertNoLateEmit(): void {
     if (this.#lateEmitError !== undefined) throw this.#lateEmitError;
   }

@@ -157,7 +157,9 @@ interface NamedSplit {
   readonly name: string;
   /** The split, whose `name` is the file's path. */
   readonly split: Split;
-  /** The file's offset within a task that has several files. */
+  /**
+   * The byte offset at which this file starts within the input of a task that has several files.
+   */
   readonly offset?: number;
 }
 
@@ -180,7 +182,8 @@ async function mapInput(assignment: Assignment, context: MapContext): Promise<vo
     const { range } = context.record;
     if (range === undefined) throw error;
     if (parts === undefined || plan.isSkipping) throw new RecordFailure(error, range);
-    // The job's error message names only the task, so add the file.
+    // The job's error message names only the task, so add the name and byte range of the file that
+    // failed.
     const location = formatLocation(locateRange(plan, task, range));
     throw new Error(`${location}: ${errorMessageOf(addErrorLocation(error))}`, { cause: error });
   } finally {

@@ -21,7 +21,7 @@ export function pipeSource(descriptor = 0): ByteSource {
       const count = readSome(descriptor, bytes, offset);
       if (count > 0) lastByte = bytes[offset + count - 1]!;
       if (count > 0 || lastByte === lineEnd) return count;
-      // Supply the last line's missing terminator.
+      // The input ended without a final newline, so add one.
       lastByte = lineEnd;
       bytes[offset] = lineEnd;
       return 1;

@@ -39,7 +39,8 @@ async function reduceInto(
   separator: string | undefined,
 ): Promise<void> {
   for (const { key, values } of groupPairs(pairs)) {
-    // Await only real promises, because there may be millions of keys.
+    // Await the result only if it is a promise, because an `await` for each of millions of keys
+    // would be slow.
     const result = app.reduce(key, values);
     const lines = outputLines(key, result instanceof Promise ? await result : result, separator);
     for (const line of lines) output.write(line);

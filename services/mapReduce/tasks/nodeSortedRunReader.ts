@@ -43,7 +43,8 @@ export function* readPairs(open: () => ByteSource): Generator<KeyValues> {
   try {
     for (let hasMore = true; hasMore; ) {
       hasMore = buffer.read();
-      // Take lines even at the end of the input: those after a long line may still be buffered.
+      // Consume complete lines even at the end of the input, because the lines that follow a very
+      // long line may still be in the buffer.
       const text = buffer.takeThroughLast(lineEnd);
       for (let from = 0; from < text.length; ) {
         const end = text.indexOf('\n', from);

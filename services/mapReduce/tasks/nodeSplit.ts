@@ -28,7 +28,8 @@ export async function readSplit(split: TitledSplit): Promise<string | undefined>
     // A line starts at `from` if the previous byte is a newline.
     const begin = Math.max(0, from - 1);
     const length = to - begin;
-    // Extra space for the rest of the last line usually avoids a copy.
+    // Read a little beyond the split, so that its last line usually fits without copying to a
+    // larger buffer.
     const buffer = Buffer.allocUnsafe(length + lookaheadBytes);
     const bytes = buffer.subarray(0, await fill(file, buffer, begin));
     const first = from === 0 ? 0 : bytes.indexOf(lineEnd) + 1;

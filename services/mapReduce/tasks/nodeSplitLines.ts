@@ -11,7 +11,7 @@ import type { CurrentRecord } from './currentRecord.js';
 import { LineSplitter } from './nodeLineSplitter.js';
 import type { TitledSplit } from './nodeSplit.js';
 
-/** The read size, in bytes. */
+/** The number of bytes read from the file at a time. */
 const chunkBytes = 256 * 1024;
 
 const lineEnd = 10;

@@ -65,7 +65,7 @@ export async function streamMap(
 }
 
 async function write(output: Writable, text: string): Promise<void> {
-  // Writes to a failed stream are silently dropped, so check first.
+  // Writes to a failed stream are silently dropped, so check for an earlier error first.
   if (output.errored) throw output.errored;
   if (text !== '' && !output.write(text)) await once(output, 'drain');
 }

@@ -11,12 +11,12 @@ import { mapTask } from './nodeMapTask.js';
 import { publish } from './nodePublish.js';
 import { reduceTask } from './nodeReduceTask.js';
 
-/** The default size of the buffer for pairs, in bytes. */
+/** The default size of the buffer for key-value pairs, in bytes. */
 const bytesMaxDefault = 64 * 1024 * 1024;
 
 export interface PerformOptions {
   readonly jobName: string;
-  /** The approximate size of the buffer for pairs, in bytes. Default: 64 MiB. */
+  /** The approximate size of the buffer for key-value pairs, in bytes. Default: 64 MiB. */
   readonly bytesMax?: number | undefined;
   /** Reports the current record to the parent process, in case this process dies on it. */
   readonly lastGasp?: LastGasp | undefined;

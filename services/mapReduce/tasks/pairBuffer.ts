@@ -33,7 +33,10 @@ const valueBytes = 48;
 
 export class PairBuffer {
   readonly #options: PairBufferOptions;
-  /** For each key, its combined value or, without a combiner, the address of its value chain. */
+  /**
+   * For each key, its combined value. If the app has no combiner, the address of the key's values
+   * in `#chains` instead.
+   */
   #values = new Map<string, Json>();
   readonly #chains = new ValueChains();
   /** The estimated size of the keys and combined values. */
@@ -102,7 +105,8 @@ export class PairBuffer {
 
   #combine(app: MapReduceApp, key: string, existing: Json | undefined, value: Json): void {
     const copy = typeof value === 'number' ? value : (JSON.parse(jsonOf(key, value)) as Json);
-    // Assume that combining saves no space, except for numbers, which do not grow.
+    // Estimate the memory as if combining saved no space. Numbers are not counted, because a
+    // combined number is no larger than before.
     if (typeof value !== 'number') this.#heapBytes += sizeOf(copy);
     if (existing === undefined) this.#addKey(key, copy);
     else {
@@ -118,7 +122,9 @@ function detachString(text: string): string {
   return text.length < sliceLengthMin ? text : (JSON.parse(JSON.stringify(text)) as string);
 }
 
-/** V8 already copies slices that are shorter than this. */
+/**
+ * V8 copies substrings shorter than this, so they do not retain the string that they were cut from.
+ */
 const sliceLengthMin = 13;
 
 /** Rejects the values that JSON would silently alter, as far as a shallow check can tell. */

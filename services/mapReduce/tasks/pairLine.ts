@@ -42,7 +42,7 @@ export function valuesOf({ key, values }: KeyValues): readonly Json[] {
     const parsed = JSON.parse(`[${values}]`) as Json[];
     if (parsed.length > 0) return parsed;
   } catch {
-    // The error is thrown below.
+    // Invalid JSON gets the same error as an empty list of values, which is thrown below.
   }
   throw invalidPairError(`${key}\t${values}`);
 }

@@ -16,7 +16,9 @@ const freeWordsMin = 16;
 const headerWords = 2;
 /** A batch of values ends once it reaches this many bytes. */
 const batchBytes = 32 * 1024;
-/** Up to this length, a loop copies or encodes faster than the built-in functions. */
+/**
+ * For data up to this length, a plain loop copies or encodes faster than the built-in functions.
+ */
 const shortLength = 48;
 const comma = 44;
 
@@ -42,7 +44,7 @@ export class ValueChains {
   /** The address of the next record, in words. */
   #end = 0;
 
-  /** The memory used by all chains. */
+  /** The memory used by the values of all keys, in bytes. */
   get bytes(): number {
     return 4 * this.#end;
   }

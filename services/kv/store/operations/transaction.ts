@@ -69,8 +69,8 @@ const limitedRunner =
   (command: Uint8Array, bytesLeft: number): Reply | undefined => {
     const opcode = command[0] ?? 0;
     if (opcode === operation.transaction || opcode === operation.batch) return nestedTransaction;
-    // The reply size of a write must be checked before it runs; that of a read can be checked
-    // afterwards.
+    // A write's reply size must be checked before the write runs. A read changes nothing, so its
+    // reply size can be checked afterwards.
     if (returnedValueBytes(keyspace, command) > bytesLeft) return undefined;
     const reply = run(keyspace, command, version);
     return opcode >= firstQueryOpcode && reply.length > bytesLeft ? undefined : reply;
@@ -104,7 +104,10 @@ function readCommandsIfUnchanged(
   return hasChanged ? undefined : commands;
 }
 
-/** Version 0 means that the key was missing while creations were not tracked. */
+/**
+ * Whether a watched key still has `version`. Version 0 means that the key was missing at WATCH time
+ * and the store did not track key creations.
+ */
 function isUnchanged(keyspace: Keyspace, key: ByteSpan, version: number): boolean {
   const item = keyspace.get(key);
   if (item !== undefined) return item.version === version;
