@@ -94,12 +94,16 @@ class Acquisition {
     return held === undefined ? { sentMs, lastToken } : this.#createGrant(held.token, sentMs);
   }
 
-  /** Waits for the grant. Resolves with undefined when the claim must be renewed. */
+  /**
+   * Waits until the queued claim is granted a permit. Resolves with undefined if the claim's lease
+   * must be renewed first.
+   */
   async #waitForGrant({ sentMs, lastToken }: QueuedClaim): Promise<Grant | undefined> {
     const { clock, claim } = this.#client;
     const { leaseMs, validForMs } = this.#times;
     const timeoutMs = sentMs + leaseMs / 3 - clock.monotonicMs();
-    // Compare tokens, because a lagging server may still show an expired grant of this claim.
+    // Accept only a token above `lastToken`, because a lagging server may still show an earlier,
+    // expired grant of this claim.
     const token = await this.#client.watch(
       this.#logic,
       timeoutMs,

@@ -17,12 +17,14 @@ export interface Claim {
   readonly untilMs: number;
 }
 
-/** Limits on claims. */
+/**
+ * The maximum lease duration of a claim, and the maximum lengths of its id and its owner's name.
+ */
 export const claimLimits = {
   /** The longest lease: one day. */
   leaseMsMax: 24 * 60 * 60 * 1_000,
   claimLengthMax: 64,
-  /** Maximum length of a holder's or runner's display name. */
+  /** The maximum length of the display name of a lock holder or a cron runner. */
   nameLengthMax: 128,
 } as const;
 

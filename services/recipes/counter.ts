@@ -1,4 +1,7 @@
-/** A replicated counter. Additions apply exactly once, so adding 1 returns a unique number. */
+/**
+ * A replicated counter. Each addition is applied exactly once, so clients that each add 1 all get
+ * different totals.
+ */
 import { assign, setup } from 'xstate';
 import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 

@@ -17,7 +17,7 @@ export interface CronRun extends Claim {
   readonly runner: string;
   /** The first tick that this run covers. */
   readonly tickMs: number;
-  /** A fencing token, higher than that of every earlier run. */
+  /** A fencing token, higher than that of every earlier run of this job. */
   readonly token: number;
   /** Whether the tick runs again if this run's lease expires before it reports `done`. */
   readonly mayRepeat: boolean;
@@ -100,7 +100,7 @@ export const cron = setup({
     running: {
       after: { lapse: { target: 'waiting', actions: 'abandon' } },
       on: {
-        // A retried claim renews the lease.
+        // If the current runner resends its claim, renew its lease.
         claim: { guard: 'isClaimedByIt', target: 'running', reenter: true, actions: 'renew' },
         renew: { guard: 'isItsRunner', target: 'running', reenter: true, actions: 'renew' },
         done: { guard: 'isItsRunner', target: 'waiting', actions: 'finish' },

@@ -10,14 +10,14 @@ import type { shards } from '../shards/shards.js';
 import { type OwnerOptions, RecipeClient } from './recipeClient.js';
 
 export interface FollowShardsOptions<C> extends OwnerOptions {
-  /** The connection to the group. */
+  /** The connection to the Raft group that receives the configurations. */
   readonly connection: Pick<ShardConnection<C>, 'execute'>;
   /** The codec that the group passed to `sharded`. */
   readonly codec?: ShardCodec<C, any> | undefined;
 }
 
 const retryDelayMs = 200;
-/** Poll interval while the configuration does not change. */
+/** How often the controller is read again while its configuration does not change, in ms. */
 const pollIntervalMs = 5_000;
 
 /** Forwards configurations until the signal aborts, and then rejects with its reason. */
@@ -40,7 +40,7 @@ export async function followShards<C>(
         latest.number > forwardedNumber || undefined;
       await client.watch(controller, pollIntervalMs, ({ context }) => isNewer(context));
     } catch {
-      // The group may be down: retry until it is back.
+      // The group or the controller may be unreachable, so wait and try again.
       signal?.throwIfAborted();
       await client.sleep(retryDelayMs);
     }

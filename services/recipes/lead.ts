@@ -63,7 +63,7 @@ async function runTerm<T>(
     const value = await work({ token: grant.token, signal });
     return grant.signal.aborted ? { type: 'lost' } : { type: 'done', value };
   } catch (error) {
-    // Swallow only errors that the loss of leadership caused.
+    // Ignore the error only if the loss of leadership caused it.
     const isCausedByLoss = grant.signal.aborted && isAbortError(error, signal.reason);
     return isCausedByLoss ? { type: 'lost' } : { type: 'failed', error };
   }

@@ -36,7 +36,7 @@ export function validateLeaseTimes(times: LeaseTimes) {
   if (!(Number.isSafeInteger(leaseMs) && leaseMs >= 10)) {
     throw new RangeError(`leaseMs: ${leaseMs} is not an integer of at least 10`);
   }
-  // A larger margin would leave no time for a renewal.
+  // A margin of more than half the lease would leave no time for a renewal.
   if (!(marginMs >= 0 && marginMs <= leaseMs / 2)) {
     throw new RangeError(`marginMs: ${marginMs} is not between 0 and half of leaseMs`);
   }
@@ -46,13 +46,16 @@ export function validateLeaseTimes(times: LeaseTimes) {
 export interface LeaseOptions {
   readonly clock: Clock;
   readonly leaseMs: number;
-  /** How long the owner relies on one renewal: the lease minus the margin. */
+  /**
+   * How long the owner may rely on the lease after sending a renewal, in ms: the lease duration
+   * minus the safety margin.
+   */
   readonly validForMs: number;
   /** The monotonic time at which the owner sent the command that started the lease. */
   readonly sentMs: number;
   /** Renews the lease. Resolves with false if it has expired. Rejects if the outcome is unknown. */
   readonly renew: (timeoutMs: number) => Promise<boolean>;
-  /** Releases the lease. May reject. */
+  /** Sends the command that releases the lease. The returned promise may reject. */
   readonly giveBack: () => Promise<unknown>;
 }
 
@@ -137,7 +140,7 @@ export class Lease implements AsyncDisposable {
       return this.end(new LeaseLost('the lease was lost: it expired before the renewal'));
     }
     if (isHeld === true) this.#sentMs = sentMs;
-    // If the outcome is unknown, retry soon.
+    // Schedule the next renewal. If the outcome of this one is unknown, retry sooner than usual.
     this.#scheduleTimers(
       isHeld === true ? leaseMs / 3 - (clock.monotonicMs() - sentMs) : leaseMs / 20,
     );

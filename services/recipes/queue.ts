@@ -10,10 +10,10 @@ import { type Claim, createClaim, extendClaim, isExpired, msUntilFirstExpiry } f
 
 /** An item that is ready for delivery. */
 export interface QueueItem {
-  /** The item's position in push order, from 1. */
+  /** The item's sequence number: 1 for the first item pushed, 2 for the second, and so on. */
   readonly number: number;
   readonly value: unknown;
-  /** The number of earlier deliveries. */
+  /** How many times this item has been delivered before. */
   readonly attempts: number;
 }
 
@@ -83,7 +83,7 @@ export const queue = setup({
   initial: 'idle',
   on: {
     push: { actions: 'push' },
-    // While the queue is idle no item is held, so this throws.
+    // In the `idle` state no consumer holds an item, so acknowledging one throws an error.
     acknowledge: { actions: 'acknowledge' },
   },
   states: {

@@ -9,7 +9,7 @@ export interface TakeOptions extends OwnerOptions, LeaseTimes {}
 /** An item that this consumer has taken. It is held until its `signal` aborts. */
 export class Taken<V> extends Lease {
   readonly value: V;
-  /** The item's position in push order, from 1. */
+  /** The item's sequence number: 1 for the first item pushed, 2 for the second, and so on. */
   readonly number: number;
   /** A fencing token, higher than that of every earlier delivery. */
   readonly token: number;
@@ -38,14 +38,17 @@ export class Taken<V> extends Lease {
 
 /** The client of a queue. Its methods reject with a `RaftError`. */
 export interface ReplicatedQueue<V> {
-  /** Appends an item and resolves with its number. */
+  /** Appends an item and resolves with its sequence number. */
   push(value: V): Promise<number>;
   /**
    * Waits for an item and takes it. The item is requeued on `release` or when its lease expires.
    * Rejects with the signal's reason if that aborts.
    */
   take(options?: TakeOptions): Promise<Taken<V>>;
-  /** The numbers of ready and held items. */
+  /**
+   * Counts the items that are waiting for delivery (`ready`) and those that consumers hold
+   * (`taken`).
+   */
   size(): Promise<{ readonly ready: number; readonly taken: number }>;
 }
 
@@ -64,7 +67,9 @@ export function queueOf<V>(logic: ReplicatedLogic<Queue>): ReplicatedQueue<V> {
   };
 }
 
-/** Poll interval of a waiting consumer, in case its watch reports nothing. */
+/**
+ * How often a waiting consumer asks for an item even if it has seen no change to the queue, in ms.
+ */
 const pollIntervalMs = 10_000;
 
 async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Promise<Taken<V>> {
@@ -86,7 +91,7 @@ async function take<V>(logic: ReplicatedLogic<Queue>, options: TakeOptions): Pro
       });
     }
   } catch (error) {
-    // The `take` may have been applied despite the error.
+    // The `take` event may have been applied despite the error, so requeue any item that it took.
     void logic.execute({ type: 'leave', claim }).catch(() => {});
     throw error;
   }

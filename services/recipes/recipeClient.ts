@@ -12,9 +12,9 @@ import type { ReplicatedLogic } from '../replicated/replicatedLogic.js';
 export interface OwnerOptions {
   /** Cancels the operation, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Default: the system clock. */
+  /** The clock for timers and lease durations. Default: the system clock. */
   readonly clock?: Clock | undefined;
-  /** Default: the system's randomness. */
+  /** The source of random claim ids. Default: the system's random number generator. */
   readonly random?: Random | undefined;
 }
 
@@ -73,7 +73,10 @@ export class RecipeClient {
     });
   }
 
-  /** Watches an instance until `select` returns a value. Gives undefined on timeout or abort. */
+  /**
+   * Watches a replicated instance until `select` returns a value, and resolves with that value.
+   * Resolves with undefined on timeout or abort.
+   */
   watch<M extends AnyStateMachine, T>(
     logic: ReplicatedLogic<M>,
     timeoutMs: number,
@@ -96,7 +99,7 @@ export class RecipeClient {
           const value = select(snapshot as SnapshotFrom<M>);
           if (value !== undefined) end(value);
         },
-        // If the actor fails, the timeout ends the wait.
+        // Ignore a failure of the watching actor: the timeout still ends the wait.
         error: () => {},
       });
       actor.start();

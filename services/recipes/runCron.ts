@@ -34,7 +34,7 @@ export interface RunCronOptions extends OwnerOptions, LeaseTimes {
   readonly delivery?: 'atMostOnce' | 'atLeastOnce' | undefined;
 }
 
-/** The argument of a job's function. */
+/** The argument that a cron job's function receives for each run. */
 export interface Run {
   /**
    * The scheduled time, in ms since the Unix epoch. The run also covers later ticks that were
@@ -47,7 +47,10 @@ export interface Run {
   readonly signal: AbortSignal;
 }
 
-/** A job's function. Its result is awaited. */
+/**
+ * The function that a cron job runs for each scheduled time. If it returns a promise, the run lasts
+ * until that settles.
+ */
 export type Work = (run: Run) => unknown;
 
 const graceMsDefault = 5_000;
@@ -144,7 +147,7 @@ class CronRunner {
         current.lastToken > token || (current.lastToken === token && current.run === undefined);
       return isOver ? current : undefined;
     });
-    // The watch timed out, so read the state through the log.
+    // If the watch timed out, fetch the current state by sending a no-op event through the log.
     return changed ?? this.#refresh();
   }
 

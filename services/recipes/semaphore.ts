@@ -15,7 +15,7 @@ import {
   validateName,
 } from './claim.js';
 
-/** A client in the queue. */
+/** A client that is waiting in the queue for a permit. */
 export interface Waiter extends Claim {
   /** The client's display name. */
   readonly holder: string;
@@ -56,7 +56,7 @@ export type SemaphoreEvent =
    */
   | { readonly type: 'release'; readonly claim: string; readonly token?: number };
 
-/** The capacity of the queue of waiters. */
+/** The maximum number of clients that may wait for a permit. */
 export const waitersMax = 100;
 
 /** Creates a semaphore machine with 1 to 1,000 permits. */

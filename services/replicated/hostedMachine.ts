@@ -114,7 +114,8 @@ export class HostedMachine {
     this.#timers = [];
     this.#started = [];
     let invocations: readonly string[] = [];
-    // Packing calls the context's getters, which are user code, so it must run within the step.
+    // Pack the snapshot within the step, because packing calls the context's getters, which are
+    // user code.
     const runAndPack = () => {
       const snapshot = run();
       if (snapshot === undefined) return undefined;
@@ -169,7 +170,7 @@ export class HostedMachine {
   #emit(event: Partial<EventObject> | undefined): void {
     if (typeof event?.type !== 'string')
       throw new Error('an emitted event must be an object with a type');
-    // Remote watchers receive the event too, so it must be serializable.
+    // Check that the event is serializable, because remote watchers receive it too.
     pack(event, 'an emitted event');
     this.#emitted.push(event as EventObject);
   }
@@ -182,7 +183,10 @@ export class HostedMachine {
     this.#started.push({ id, source, ...packed });
   }
 
-  /** Records a delayed `raise`. XState handles an undelayed one within the step. */
+  /**
+   * Records a `raise` that has a delay as a timer. XState itself handles a `raise` without a delay,
+   * within the step.
+   */
   #armTimer({ event, id, delay }: BuiltInActionParams): void {
     if (delay === undefined) return;
     const { delayMsMax } = limits;
@@ -256,7 +260,7 @@ class DeterminismCheck {
    */
   run(kind: string, step: Step, prepareRepeat: () => Step): StepResult | undefined {
     if (this.#checkedKinds.has(kind) || this.#checkedKinds.size >= checkedKindsMax) return step();
-    // Prepare the repeat first, because the step may mutate its input.
+    // Copy the input for the second run first, because the first run may mutate it.
     const repeat = prepareRepeat();
     const first = step();
     const repeated = repeat();

@@ -114,11 +114,14 @@ export class InstanceViews {
     return { unfit, version, ...(next === undefined ? {} : { next }) };
   }
 
-  /** Throws if any instance that has changed since version `since` cannot be upgraded. */
+  /**
+   * Throws if an instance that has changed after change number `since` is incompatible with version
+   * `upgrade` of the machines.
+   */
   assertUpgradable(upgrade: number, since: number): void {
     const { rules, table } = this.#store;
-    // Skip the check under rules 1: servers of this package's first release lack it, and all
-    // servers must reach the same result.
+    // Skip the check while the log uses version 1 of the step semantics. Servers of this package's
+    // first release do not make this check, and all servers must reach the same result.
     if (rules === 1) return;
     const changed = function* () {
       for (const instance of table.instances()) if (instance.version > since) yield instance;
@@ -201,7 +204,10 @@ export class InstanceSteps extends InstanceViews {
 
   // ---- activities
 
-  /** Applies the outcome of an activity, unless its claim is stale or it was cancelled. */
+  /**
+   * Applies the outcome of an activity, unless the activity was cancelled or a later leader has
+   * claimed it.
+   */
   settle(outcome: SettleCommand, logTimeMs: number): void {
     const { number, token } = outcome;
     const pending = findPendingActivity(this.store, number);
@@ -324,7 +330,8 @@ export class InstanceSteps extends InstanceViews {
     const { at: logTimeMs, number, activity } = source;
     const { address } = instance;
     const { lastNumber } = this.store;
-    // Get the version outside the `try`. A server that lacks it must stop, not reject the event.
+    // Look up the version of the machines outside the `try`: a server that lacks that version must
+    // stop instead of rejecting the event.
     const release = this.release();
     try {
       const stepContext = this.stepContext(logTimeMs, seedOf(-number, address));

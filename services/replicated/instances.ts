@@ -256,7 +256,10 @@ export class Instances implements InstancesStateMachine, Watchable {
     return this.#steps.retry(instance, index, logTimeMs);
   }
 
-  /** Starts a claimed activity if this server is the leader. The leader owns the claim. */
+  /**
+   * Starts a claimed activity if this server is the leader, because only the leader runs
+   * activities.
+   */
   #startClaimed({ instance, activity }: PendingActivity): void {
     if (this.#leaderTasks === undefined) return;
     const { number, source, input, claim } = activity;
@@ -289,12 +292,16 @@ export class Instances implements InstancesStateMachine, Watchable {
     if (isNewer && since !== undefined) this.#steps.assertUpgradable(version, since);
     store.release = version;
     this.#steps.release();
-    // Drop the recent changes: watchers may lack the code of the version that produced them.
+    // After an upgrade, drop the buffered changes, because watchers may lack the code of the older
+    // version that produced them.
     if (isNewer) this.#steps.watchers.recent.reset(store.version);
   }
 }
 
-/** Strips the events from a replayed change: they were delivered before the server restarted. */
+/**
+ * Removes the emitted and rejected events from a replayed change, because they were delivered
+ * before the server restarted.
+ */
 function withoutEvents(update: InstanceUpdate): InstanceUpdate {
   return { ...update, emitted: [], rejected: undefined };
 }

@@ -224,7 +224,10 @@ function isActivity(value: unknown): value is Activity {
 }
 
 const newline = 10;
-/** Rejects invalid UTF-8, and keeps a leading U+FEFF, which the default decoder drops. */
+/**
+ * Options that make the decoder reject invalid UTF-8 and keep a leading U+FEFF, which it would drop
+ * by default.
+ */
 const decoderOptions = { fatal: true, ignoreBOM: true };
 
 export class LineReader {

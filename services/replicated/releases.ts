@@ -46,7 +46,7 @@ export class Releases {
   readonly newest: MachineRelease;
   readonly #byVersion: ReadonlyMap<number, MachineRelease>;
 
-  /** Takes at least one version, newest first. */
+  /** `releases` must have at least one version of the machines, and be sorted newest first. */
   constructor(releases: readonly MachineRelease[]) {
     this.newest = releases[0]!;
     this.#byVersion = new Map(releases.map((release) => [release.version, release]));

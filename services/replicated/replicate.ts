@@ -185,7 +185,10 @@ function createRelease<Ms extends MachinesByName>(
   return { version, machines: hosted, migrate, traps };
 }
 
-/** Returns the earlier versions, after checking that `newest` can host their instances. */
+/**
+ * Returns the earlier versions of the machines. Throws unless `newest` has a higher version number
+ * and includes all their machines.
+ */
 function earlierReleases(
   newest: MachineRelease,
   before: Replicated<any> | undefined,
@@ -246,7 +249,7 @@ function diagnose(error: unknown, name: string, hostWithInput: HostWithInput | u
   return { reason, remedy: `give replicate() the option input: { ${name}: (key) => ... }` };
 }
 
-/** Hosts the same machine with another input function. */
+/** Creates a `HostedMachine` for the same statechart, with a different input function. */
 type HostWithInput = (input: (key: string) => unknown) => HostedMachine;
 
 /** Returns the fields other than `key` that the machine reads from its input. */
@@ -262,7 +265,8 @@ function missingInputFields(hostWithInput: HostWithInput): readonly string[] {
   try {
     hostWithInput(input).begin('a key', { at: now(), seed: 0 });
   } catch {
-    // An error is expected here, because the first dry run threw too.
+    // Ignore the error: the machine is already known to throw at startup, and only the fields that
+    // it read matter here.
   }
   return [...fields];
 }

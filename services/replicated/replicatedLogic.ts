@@ -95,7 +95,10 @@ export interface ReplicatedLogicOptions {
   readonly clock?: Clock;
 }
 
-/** Events that the proxy sends to its own actor. The `xstate.` prefix avoids clashes. */
+/**
+ * Events that the proxy sends to its own actor. The `xstate.` prefix keeps them from clashing with
+ * the user's event types.
+ */
 type InternalEvent =
   | { readonly type: 'xstate.replicated.updated'; readonly update: InstanceUpdate }
   | {
@@ -219,14 +222,16 @@ class InstanceProxy {
 
   #send(event: EventObject, self: ActorSelf): void {
     const onRejected = (error: unknown) => {
-      // An actor that has stopped or ended has no listeners left.
+      // Do not report the rejection if the actor has stopped or ended, because it has no listeners
+      // left.
       if (!this.#subscriptions.has(self)) return;
       self.send({ type: 'xstate.replicated.refused', event, error } as never);
     };
     try {
       // Copy the event, because the caller may mutate it while it is queued.
       const packed = JSON.parse(JSON.stringify(pack(event, 'event'))) as Packed;
-      // The result arrives through the subscription, in order with all other changes.
+      // Ignore the successful result here: the new state arrives through the subscription, in order
+      // with all other changes.
       this.#sendQueue.send(self, () => this.#execute(packed).catch(onRejected));
     } catch (error) {
       this.#clock.defer(() => onRejected(error));
@@ -316,7 +321,10 @@ function emitLater(scope: AnyActorScope, event: EventObject): void {
   scope.defer(() => scope.emit(event as never));
 }
 
-/** Emitted when the actor has missed changes, with the state to which it skipped. */
+/**
+ * Emitted when the actor has missed some changes and has skipped ahead to the instance's latest
+ * state.
+ */
 export interface CompactedEvent {
   readonly type: '@compacted';
 }

@@ -18,7 +18,7 @@ import type { InstanceStore } from './state/instanceStore.js';
 
 export const newestRules = 2;
 
-/** Exclusive upper bound for versions of machines. */
+/** Every version number of the machines must be below this value. */
 export const versionsMax = 10 ** 15;
 
 export interface ReleaseAndRules {

@@ -14,14 +14,16 @@ import type { ActivityIndex, InstanceStore } from '../state/instanceStore.js';
 import type { ActivityCall, ActivityWork } from './activity.js';
 import type { SettleCommand, SystemCommand } from './systemCommand.js';
 
-/** An activity whose claim by this server has been applied. */
+/**
+ * An activity that this server may run, because its command to claim the activity has been applied.
+ */
 export interface ClaimedActivity {
   readonly number: number;
   readonly token: number;
   readonly input: unknown;
   /** The activity's function. Undefined if this version of the machine lacks the activity. */
   readonly work: ActivityWork | undefined;
-  /** Names the activity and its instance in error messages. */
+  /** A description of the activity and its instance, for use in error messages. */
   readonly title: string;
 }
 
@@ -64,7 +66,10 @@ export class ActivityRunner {
     this.reconcile();
   }
 
-  /** Aborts cancelled activities and claims new ones. Called after each applied entry. */
+  /**
+   * Aborts the running activities that have been cancelled, and proposes claims for new activities.
+   * Called after each applied log entry.
+   */
   reconcile(): void {
     const { revision } = this.#getIndex();
     if (revision === this.#revision || this.#isStopped) return;
@@ -146,7 +151,7 @@ export class ActivityRunner {
 }
 
 const promiseExecutor: ActivityExecutor = (work, call, done) => {
-  // A synchronous throw counts as a rejection.
+  // Call `work` inside a promise, so that a synchronous throw is reported like a rejection.
   new Promise((resolve) => resolve(work(call))).then(
     (output) => done({ output }),
     (error: unknown) => done({ error }),

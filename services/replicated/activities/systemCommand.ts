@@ -8,9 +8,15 @@ export type SystemCommand =
   /** Claims these activities for the leader of the entry's term, which then runs them. */
   | { readonly duty: 'claim'; readonly numbers: readonly number[] }
   | SettleCommand
-  /** The leader's state digest after the command at `index`. */
+  /**
+   * Carries the leader's state digest after the command at `index`, so that the other servers can
+   * compare their own.
+   */
   | { readonly duty: 'check'; readonly index: number; readonly digest: string }
-  /** Switches the log to the machine version or the rules in `release` (see `rules.ts`). */
+  /**
+   * Switches the log to a new version of the machines or of the step semantics. `release` encodes
+   * both (see `rules.ts`).
+   */
   | {
       readonly duty: 'upgrade';
       readonly release: number;
@@ -63,7 +69,8 @@ const parsers: {
   check: (command) =>
     isCount(command.index) && typeof command.digest === 'string' ? command : undefined,
   upgrade: (command) => (isCount(command.release) && command.release > 0 ? command : undefined),
-  // The address is validated when the command is applied, as for events.
+  // The machine name and key of `retry` and `forget` are validated later, when the command is
+  // applied.
   retry: (command) => command,
   forget: (command) => command,
 };

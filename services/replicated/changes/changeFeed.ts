@@ -64,7 +64,7 @@ function updateOf({ version, text, emitted, rejected }: Change): InstanceUpdate 
 export interface ChangeSource {
   readonly watchers: Watchers;
   readonly store: InstanceStore;
-  /** The version of the machines to tag responses with. */
+  /** The tag for responses, which says which version of the machines the log uses. */
   readonly releaseTag: ReleaseTag;
   updateOf(address: string): InstanceUpdate;
 }
@@ -90,7 +90,8 @@ export class ChangeFeed {
   read(address: string, after: number | undefined): InstanceChanges {
     const { version } = this.#source.store;
     if (after === undefined) return this.#currentState(address);
-    // This server may lag behind the one that the watcher used before.
+    // The watcher's version may be ahead of this server, if it came from a server that has applied
+    // more entries.
     if (after >= version) return { version: after, changes: [] };
     const lastChanged = this.#source.store.get(address)?.version;
     if (lastChanged !== undefined && lastChanged <= after) return { version, changes: [] };

@@ -13,7 +13,7 @@ import type { InstanceChange } from '../state/instanceCommand.js';
 
 export interface Change {
   readonly address: string;
-  /** The number of this change among the changes to all instances. */
+  /** The sequence number of this change, from a counter that all instances share. */
   readonly version: number;
   /** The state as JSON; undefined if the instance was removed. */
   readonly text: string | undefined;
@@ -30,7 +30,7 @@ interface StoredChange extends Pick<Change, 'address' | 'version' | 'text'> {
 
 export interface ChangeBatch {
   readonly changes: readonly InstanceChange[];
-  /** True if more changes follow. */
+  /** Whether the batch was cut off at its size limit, so that more changes follow. */
   readonly isTruncated: boolean;
 }
 
@@ -105,7 +105,10 @@ export class ChangeRing {
   }
 }
 
-/** Replaces a dropped change, so that its strings can be garbage-collected. */
+/**
+ * The placeholder that takes a dropped change's slot, so that the change's strings can be
+ * garbage-collected.
+ */
 const tombstone = { address: '', version: 0, text: undefined, eventsJson: undefined, length: 0 };
 
 function parseChange({ version, text, eventsJson }: StoredChange): InstanceChange {

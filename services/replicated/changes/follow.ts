@@ -135,7 +135,10 @@ class UpdateQueue {
     if (this.#pending.push(toDeliver) === 1) this.#clock.defer(() => this.#deliver());
   }
 
-  /** Reports the end of the connection, after the queued updates. */
+  /**
+   * Tells the subscriber that the connection has stopped, once the queued updates have been
+   * delivered.
+   */
   fail(error: RaftError): void {
     this.#clock.defer(() => {
       if (!this.#isClosed) this.#subscriber.onStopped(error);

@@ -7,7 +7,7 @@ import type { ReleaseTag } from '../state/instanceCommand.js';
 export type Unsubscribe = () => void;
 
 export interface InstanceUpdate extends ReleaseTag {
-  /** The number of this change among the changes to all instances. */
+  /** The sequence number of this change, from a counter that all instances share. */
   readonly version: number;
   /** The state of the instance, or undefined if the instance does not exist. */
   readonly state: PackedState | undefined;

@@ -29,7 +29,7 @@ const base64Pattern = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]
 /** The number of bytes to encode at a time. Must be a multiple of 3. */
 const sliceBytes = 3 * 1024;
 
-/** A base64 codec that needs neither `Buffer` nor `window`. */
+/** Encodes bytes as base64, without depending on Node's `Buffer` or the browser's `window`. */
 export function encodeBase64(bytes: Uint8Array): string {
   let text = '';
   for (let from = 0; from < bytes.length; from += sliceBytes) {
@@ -181,12 +181,15 @@ function isPlainNumber(value: number): boolean {
   return Number.isFinite(value) && !Object.is(value, -0);
 }
 
-/** A fast check for values that need no encoding. */
+/** Whether a value is a string, a boolean or null, and so needs no encoding. */
 function isPlainLeaf(value: unknown): value is string | boolean | null {
   return typeof value === 'string' || typeof value === 'boolean' || value === null;
 }
 
-/** Whether `value` is a plain object, from any realm. */
+/**
+ * Whether `value` is a plain object rather than a class instance, even if it comes from another
+ * JavaScript realm.
+ */
 function isPlainObject(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;

@@ -32,7 +32,10 @@ export function resolveSnapshot(machine: AnyStateMachine, state: PackedState): A
   });
 }
 
-/** Packs an XState snapshot. Throws for unserializable values and non-activity children. */
+/**
+ * Converts an XState snapshot to its stored JSON form. Throws if it has an unserializable value, or
+ * a child actor that is not an activity.
+ */
 export function packSnapshot(
   snapshot: AnyMachineSnapshot,
   isActivity: (id: string) => boolean = () => false,

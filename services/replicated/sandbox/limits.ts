@@ -34,7 +34,10 @@ export const limits = {
    */
   changesMax: 10_000,
   changesLengthMax: 16 * 1024 * 1024,
-  /** Maximum characters of one change, including emitted events. A longer one is not kept. */
+  /**
+   * The maximum length of one change, including its emitted events, in characters. A longer change
+   * is not kept for remote watchers.
+   */
   changeLengthMax: 4 * 1024 * 1024,
   /**
    * Approximate maximum length of one watch response, in characters. Changes that do not fit are

@@ -35,7 +35,10 @@ class DateTraps {
     if (this.#isStepping) this.#install();
   }
 
-  /** Starts a step. Returns a function that ends it. */
+  /**
+   * Marks the start of a machine step, and installs the traps if a date is in use. Returns a
+   * function that restores the previous state.
+   */
   beginStep(): () => void {
     const [wasStepping, wereInstalled] = [this.#isStepping, this.#originals !== undefined];
     this.#isStepping = true;
@@ -106,7 +109,10 @@ const dateTraps = new DateTraps(RealDate, (name) =>
   trap(`${name}() of a date`, 'the UTC methods, such as toISOString()'),
 );
 
-/** Creates a date for the next step, and enables the Date traps for that step. */
+/**
+ * Creates a date, and makes the Date methods that depend on the time zone or locale throw during
+ * the current or next step.
+ */
 export function createDate(ms: number): Date {
   dateTraps.noteDate();
   return new RealDate(ms);
@@ -169,7 +175,10 @@ export function areTrapsEnabled(
   return option ?? (isSimulated || isDevelopmentBuild);
 }
 
-/** Marks a property that was inherited rather than own before the trap replaced it. */
+/**
+ * Recorded in place of a property's original value if the object inherited that property before a
+ * trap replaced it.
+ */
 const inherited = Symbol('inherited');
 
 export function withTraps<T>(step: () => T): T {

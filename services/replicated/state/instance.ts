@@ -10,7 +10,7 @@ export interface Timer {
   readonly id: string | undefined;
   /** The deadline in log time, in ms. */
   readonly dueMs: number;
-  /** A unique, increasing sequence number, shared with activities. */
+  /** The timer's unique sequence number, from a counter that timers and activities share. */
   readonly number: number;
   /** The event to send; undefined for the timer that removes a final instance. */
   readonly event: Packed | undefined;
@@ -21,7 +21,7 @@ export interface Activity {
   readonly id: string;
   readonly source: string;
   readonly input?: Packed;
-  /** A unique, increasing sequence number, shared with timers. */
+  /** The activity's unique sequence number, from a counter that timers and activities share. */
   readonly number: number;
   /** The term of the leader that runs the activity, and the fencing token of its claim. */
   readonly claim?: { readonly term: number; readonly token: number };
@@ -58,7 +58,10 @@ export interface Instance {
   readonly digest: StateDigest;
 }
 
-/** A 64-bit hash in two halves. A set's digest is the sum of its members' digests. */
+/**
+ * A 64-bit hash, stored as two 32-bit halves. The digest of a set of instances is the sum of their
+ * digests.
+ */
 export interface StateDigest {
   readonly low: number;
   readonly high: number;

@@ -65,7 +65,10 @@ export type InstanceChanges = ReleaseTag &
 
 /** The state of an instance. A query returns undefined if the instance does not exist. */
 export interface InstanceView extends ReleaseTag {
-  /** The number of the last change to this instance. */
+  /**
+   * The sequence number of the last change to this instance, from a counter that all instances
+   * share.
+   */
   readonly version: number;
   readonly snapshot: PackedState;
 }

@@ -221,7 +221,11 @@ export interface NextInstance extends Omit<Instance, 'version' | 'digest'> {
   readonly lastNumber: number;
 }
 
-/** The counters, the version of the machines (0 before the first command), and the rules. */
+/**
+ * The store's state apart from its instances: the last change number, the last timer or activity
+ * number, the version of the machines (0 before the first command), and the version of the step
+ * semantics.
+ */
 export type StoreCounters = Omit<FrozenInstanceStore, 'table'>;
 
 const initialCounters: StoreCounters = { version: 0, lastNumber: 0, release: 0, rules: 1 };
@@ -230,7 +234,7 @@ export class InstanceStore {
   readonly #table = new InstanceTable();
   readonly #queue = new TimerQueue();
   readonly activities = new ActivityIndex();
-  /** The log's version of the machines; 0 before its first command. */
+  /** The version of the machines that the log uses; 0 before the log's first command. */
   release: number;
   /** The version of the step semantics; see `rules.ts`. */
   rules: number;
