@@ -14,7 +14,10 @@ export class StateChecks {
   readonly #digests: RecentDigests;
   readonly #intervalMs: number;
   #cancel: Cancel | undefined;
-  /** The last digest proposed. An unchanged state is not compared again. */
+  /**
+   * The last digest that this leader proposed. It is not proposed again while the state is
+   * unchanged.
+   */
   #lastProposedDigest: string | undefined;
 
   constructor(leaderContext: Office<SystemCommand>, digests: RecentDigests, intervalMs: number) {
@@ -24,7 +27,10 @@ export class StateChecks {
     this.schedule();
   }
 
-  /** Schedules a comparison, unless one is pending. Called after each command. */
+  /**
+   * Schedules the next proposal of the state digest, unless one is already scheduled. Called after
+   * each command.
+   */
   schedule(): void {
     this.#cancel ??= this.#leaderContext.clock.schedule(this.#intervalMs, () => {
       this.#cancel = undefined;
@@ -59,7 +65,10 @@ export function assertSameDigest(
   );
 }
 
-/** A ring buffer of state digests by log index, for comparison with the leader's earlier digest. */
+/**
+ * A ring buffer of state digests by log index. It keeps past digests because the leader's digest
+ * arrives several entries after the one that it describes.
+ */
 export class RecentDigests {
   readonly #indexes: Float64Array;
   readonly #halves: Int32Array;

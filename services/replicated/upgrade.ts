@@ -23,7 +23,7 @@ export interface UpgradeQuery {
 
 export interface UpgradeCheckResult {
   readonly unfit: IncompatibleCounts;
-  /** The number of the last change to any instance at the time of this response. */
+  /** The sequence number of the latest change to any instance, at the time of this response. */
   readonly version: number;
   /** The page at which the next query starts. Absent once the whole table has been scanned. */
   readonly next?: number;
@@ -68,7 +68,7 @@ export function countIncompatible(
   stepContext: StepContext,
 ): IncompatibleCounts {
   const counts: Record<string, number> = {};
-  // Cache the result per state: most instances share a few states.
+  // Cache the result for each state, because most instances are in one of a few states.
   const isResolvable = new Map<string, boolean>();
   for (const { address, text, release: from } of instances) {
     const state = parseState(text);

@@ -1,7 +1,7 @@
 /**
- * Represents sets of shards as ranges, and assigns them evenly to groups. As ranges, 16,384 shards
- * take no more space than ten. All functions are pure, so every server computes the same
- * assignment.
+ * Represents sets of shards as ranges, and assigns them evenly to groups. A range of 16,384 shards
+ * takes no more space than a range of ten. All functions are pure, so every server computes the
+ * same assignment.
  */
 
 /** A contiguous range of shards. Both ends are inclusive. */
@@ -77,8 +77,8 @@ export function countShardsByGroup(ranges: readonly ShardRange[]): ReadonlyMap<s
 }
 
 /**
- * Assigns all shards to `groups` so that their counts differ by at most one, moving as few shards
- * as possible. Each group keeps its shards up to its quota.
+ * Assigns all shards to `groups` so that the groups' shard counts differ by at most one, moving as
+ * few shards as possible. Each group keeps the shards that it has, up to its even share.
  */
 export function balanceShards(
   ranges: readonly ShardRange[],
@@ -123,7 +123,7 @@ function shardQuotas(
   );
 }
 
-/** The unassigned ranges, as pairs of first and last shard. */
+/** Returns the shards that no range covers, as pairs of first and last shard. */
 function gapsBetween(ranges: readonly ShardRange[], count: number): readonly [number, number][] {
   const gaps: [number, number][] = [];
   let next = 0;

@@ -18,9 +18,12 @@ export interface ShardPiece {
   readonly next?: Uint8Array | undefined;
 }
 
-/** The operations on shard data that a state machine provides for moves. */
+/** The operations that a state machine provides so that its shards can move between groups. */
 export interface ShardHolder {
-  /** Installs a chunk from another group's `give`, as part of the entry at `index`. */
+  /**
+   * Installs a chunk of shard data that another group exported with `give`. `index` is the index of
+   * the log entry being applied.
+   */
   take(chunk: Uint8Array, index: number): void;
   /** Deletes all data of the shards. */
   drop(shards: Shards): void;

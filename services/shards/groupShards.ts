@@ -16,7 +16,7 @@ import { validatePlanEvent } from './validatePlanEvent.js';
 
 export interface ShardPlannerOptions {
   readonly group: string;
-  /** Whether this is the first group, which is the initial planner. */
+  /** Whether this is the cluster's first group, which initially holds the shard plan. */
   readonly isFirst: boolean;
   readonly shardCount: number;
 }
@@ -53,7 +53,7 @@ export class ShardPlanner {
   }
 
   #step(before: ShardConfiguration, event: ShardsEvent, at: number): ShardVerdict {
-    // Created lazily, because most groups are never the planner.
+    // The machine is created lazily, because most groups are never the planner.
     this.#hosted ??= new HostedMachine({
       name: 'shards',
       machine: shards(this.#options.shardCount),
@@ -100,7 +100,10 @@ function stateOf(latest: ShardConfiguration): PackedState {
   return { status: 'active', value, context };
 }
 
-/** Removes the first group from the first join event, because it is already a member. */
+/**
+ * Removes the initial planner group from the first `join` event, because that group is already a
+ * member.
+ */
 function withoutFirstGroup(
   event: ShardsEvent,
   { number, planner }: ShardConfiguration,

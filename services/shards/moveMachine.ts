@@ -38,7 +38,7 @@ export const moveMachine = setup({
     stage: () => {},
     /** Sends the last chunk, and asks the destination to accept or reject the move. */
     askToDecide: () => {},
-    /** Records the decision in the source group's log. */
+    /** Records in the source group's log whether the destination accepted the move. */
     end: () => {},
     rest: () => {},
   },
@@ -53,7 +53,7 @@ export const moveMachine = setup({
       on: {
         staged: { actions: ['countPiece', 'stage'] },
         last: { target: 'deciding', actions: 'countPiece' },
-        // The destination already decided during an earlier attempt.
+        // The destination already accepted or rejected the move during an earlier attempt.
         taken: { target: 'ending', actions: 'noteVerdict' },
         refused: { target: 'ending', actions: 'noteVerdict' },
       },

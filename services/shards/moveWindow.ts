@@ -8,8 +8,9 @@
 import type { Shards } from '../shardable/shardRanges.js';
 
 /**
- * Target time for which a migrating shard is unavailable, in ms. It is a quarter of the documented
- * limit, because a full garbage collection in either group's leader may take up the rest.
+ * The target for how long a migrating shard is unavailable, in ms. It is a quarter of the
+ * documented limit, because a full garbage collection in either group's leader may take up the
+ * rest.
  */
 const targetMs = 12;
 /**
@@ -29,8 +30,8 @@ interface SizeLimits {
 }
 
 /**
- * The size of a move: just under one chunk. A second chunk would cost another round trip, and a
- * smaller move would save little time.
+ * The size of a move in bytes, which is just under one chunk. A second chunk would cost another
+ * round trip, and a smaller move would save little time.
  */
 const moveBytes = chunkBytesMax * (7 / 8);
 const byteLimits: SizeLimits = { initial: moveBytes, min: moveBytes, max: moveBytes };
@@ -47,7 +48,10 @@ export type FitShards = (shards: Shards, bytesMax: number) => number;
 export class MoveWindow {
   readonly #fit: FitShards | undefined;
   readonly #limits: SizeLimits;
-  /** The total size of all moves in flight. */
+  /**
+   * The allowed total size of all moves in flight: in bytes, or in shards if their sizes are
+   * unknown.
+   */
   #window: number;
   /**
    * The lowest latencies observed so far for a local commit and for a response from the

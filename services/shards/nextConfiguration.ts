@@ -125,8 +125,8 @@ function applyLeave(latest: ShardConfiguration, event: EventOf<'leave'>, count: 
     throw new Error(`${planner} cannot leave: no group would be left`);
   }
   const departing = Object.entries(latest.groups).filter(([name]) => !Object.hasOwn(groups, name));
-  // A standalone controller never learns that a group is drained, so cap the list of leaving
-  // groups.
+  // Cap the list of leaving groups if a standalone controller holds the plan, because it never
+  // learns that a group has given away all its shards.
   const leavingMax = planner === undefined ? groupsMax : Number.POSITIVE_INFINITY;
   const leaving = Object.fromEntries(
     [...Object.entries(latest.leaving ?? {}), ...departing].slice(-leavingMax),
@@ -200,8 +200,8 @@ function applyEmptied(latest: ShardConfiguration, event: EventOf<'emptied'>): Ch
   assertKnownGroups('emptied', event.groups, latest.leaving ?? {});
   const incarnations = event.groups.map((name) => [name, (latest.emptied?.[name] ?? 0) + 1]);
   const { anew } = latest;
-  // Drop the recovered shards of drained groups: a new group of the same name must not inherit
-  // them.
+  // Remove the drained groups from the last recovery's shard assignments, because a new group of
+  // the same name must not inherit those shards.
   const ranges = anew?.ranges.filter(({ group }) => !event.groups.includes(group));
   return {
     leaving: except(latest.leaving, event.groups),
@@ -270,7 +270,8 @@ function recoverOwners(
     for (const { first, last, at } of toLost) sentToLost.push({ first, last, group, at });
   }
   const recovered: ShardRange[] = [];
-  // A shard may have gone to a lost group more than once. The latest source has the newest data.
+  // Several groups may have sent the same shard to a lost group. The one that sent it last has the
+  // newest data.
   for (const { at: _, ...range } of sentToLost.sort((a, b) => b.at - a.at)) {
     pushAll(
       recovered,

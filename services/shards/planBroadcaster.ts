@@ -29,8 +29,9 @@ const backoffMaxMs = 5_000;
 const broadcastTimeoutMs = 1_000;
 
 /**
- * Poll interval during a drain or recovery, in ms. It grows by half each round up to the maximum,
- * because each poll is an entry in every group's log.
+ * The interval at which groups are polled for their shards while a group is leaving or being
+ * recovered, in ms. It grows by half each round up to the maximum, because each poll is an entry in
+ * every group's log.
  */
 const pollMinMs = 400;
 const pollMaxMs = 10_000;
@@ -74,7 +75,8 @@ export class PlanBroadcaster<C> {
     this.#isAwaitingResponses = this.#plan !== undefined;
     if (this.#plan === undefined) return;
     for (const group of this.#recipients()) this.#sendPlan(group, backoffMinMs);
-    // Evaluate the reports right away, because there may be no other group to wait for.
+    // Check right away whether a drain or recovery is complete, because there may be no other group
+    // to wait for.
     this.#schedule(0, () => this.#evaluateReports());
     this.#schedule(broadcastTimeoutMs, () => {
       this.#isAwaitingResponses = false;
@@ -93,7 +95,7 @@ export class PlanBroadcaster<C> {
     this.#isPollScheduled = false;
   }
 
-  /** All other groups that may own shards. */
+  /** Returns the names of all other groups that may own shards. */
   #otherMembers(): readonly string[] {
     const { groups = {}, leaving = {} } = this.#plan ?? {};
     const names = [...Object.keys(groups), ...Object.keys(leaving)];

@@ -11,7 +11,7 @@ export type RebalanceEvent =
   | { readonly type: 'silent' }
   /** A move has started, or was rejected by the source group. */
   | { readonly type: 'begun' | 'notBegun' }
-  /** This group has no more shards that the plan assigns to the destination. */
+  /** The source group has no more shards that the plan assigns to the destination. */
   | { readonly type: 'nothingDue' }
   /** The destination's decision: it accepted the shards, or they stay with the source. */
   | { readonly type: 'taken' | 'refused' }

@@ -27,7 +27,9 @@ export interface RebalancerOptions<C> {
   readonly exchange: Pick<PlanExchange<C>, 'sendPlan'>;
   /** Returns this group's shards and its newest plan. */
   readonly status: () => ShardStatus;
-  /** Whether moves may start: the other groups have been sent the current plan. */
+  /**
+   * Returns true once the other groups have been sent the current plan, so that moves may start.
+   */
   readonly mayBegin: () => boolean;
 }
 
@@ -77,7 +79,10 @@ export class Rebalancer<C> {
     }
   }
 
-  /** Reports the destination's decision, before the entry that ends the move is committed. */
+  /**
+   * Tells the streams whether the destination accepted the shards. Called before the entry that
+   * ends the move is committed.
+   */
   onDecided(shards: Shards, isTaken: boolean): void {
     for (const stream of this.#streams.values()) stream.onDecided(shards, isTaken);
   }

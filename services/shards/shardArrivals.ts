@@ -1,7 +1,7 @@
 /**
- * Holds the destination group's state for incoming moves: the staged chunks and its decision to
- * accept or reject each move. A decision is kept until the source reports, through its low
- * watermark, that the move has ended. Late and duplicate commands are therefore harmless.
+ * Holds the destination group's state for incoming moves: the chunks received so far, and its
+ * decision to accept or reject each move. A decision is kept until the source reports that the move
+ * has ended. Late and duplicate commands are therefore harmless.
  */
 import type { ShardOrderOf, ShardVerdict } from './shardOrder.js';
 

@@ -49,9 +49,10 @@ export interface ShardConfiguration {
 export const unplanned: ShardConfiguration = { number: 0, groups: {}, ranges: [] };
 
 /**
- * Whether `candidate` supersedes `current`. Normally the higher number wins. After a takeover, the
- * new planner's configuration wins only if that planner knows everything that the old one
- * broadcast. If two groups take over concurrently, the greater name wins.
+ * Whether `candidate` supersedes `current`. Normally the higher configuration number wins. After
+ * the planner has changed, the new planner's configuration wins only if that planner knows
+ * everything that the old one broadcast. If two groups take over concurrently, the one whose name
+ * sorts last wins.
  */
 export function supersedes(candidate: ShardConfiguration, current: ShardConfiguration): boolean {
   if (candidate.number === 0 || current.number === 0) return candidate.number > current.number;
@@ -68,7 +69,7 @@ export function addressesOf(plan: ShardConfiguration, group: string): readonly s
   return plan.groups[group] ?? plan.leaving?.[group] ?? plan.lost?.[group] ?? [];
 }
 
-/** Whether a group is current or leaving, and so may own shards. */
+/** Whether the plan lists a group as active or as leaving. Only such groups may own shards. */
 export function isMember({ groups, leaving = {} }: ShardConfiguration, group: string): boolean {
   return Object.hasOwn(groups, group) || Object.hasOwn(leaving, group);
 }

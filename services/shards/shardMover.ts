@@ -1,6 +1,7 @@
 /**
- * The mover runs on the source group's leader and carries out the group's open moves. It sends the
- * shards' data in chunks, asks the destination to decide, and records the decision in the log.
+ * The mover runs on the source group's leader and carries out the group's unfinished shard moves.
+ * It sends the shards' data in chunks, asks the destination to accept or reject them, and records
+ * the decision in the log.
  */
 import { type Actor, createActor } from 'xstate';
 import type { Office } from '../../actors/applying/leaderContext.js';
@@ -38,8 +39,8 @@ const lockPollMs = 2;
 const lockTimeoutMs = 500;
 
 /**
- * Attempt numbers are `term * attemptsPerTerm + n`, so the attempts of a later leader always have
- * higher numbers.
+ * An attempt number is `term * attemptsPerTerm` plus a counter, so the attempts of a later leader
+ * always have higher numbers.
  */
 const attemptsPerTerm = 2 ** 20;
 
@@ -88,7 +89,7 @@ export class ShardMover<C> {
   }
 }
 
-/** The transfer of one open move. */
+/** Sends the data of one unfinished move to its destination, and records the outcome. */
 class Transfer<C> {
   readonly #options: ShardMoverOptions<C>;
   readonly #move: OpenMove;
@@ -96,7 +97,7 @@ class Transfer<C> {
   #attempt = 0;
   /** The cursor at which the next chunk starts. */
   #cursor: Uint8Array | undefined;
-  /** The last chunk, which is sent with the request to decide. */
+  /** The last chunk, which is sent with the request to accept or reject the move. */
   #lastChunk: Uint8Array = new Uint8Array(0);
   #cancelTimer: Cancel | undefined;
   #isStopped = false;

@@ -34,13 +34,22 @@ interface MoveIdentity {
  */
 export type ShardOrder =
   | (Shards & { readonly order: 'begin'; readonly to: string })
-  /** Stages the chunk with index `place`, counted from 0. All chunks but the last are staged. */
+  /**
+   * Stores a chunk at the destination until the move is decided. `place` is the chunk's index,
+   * counted from 0. Every chunk except the last is sent this way.
+   */
   | (MoveIdentity & { readonly order: 'stage'; readonly place: number; readonly bytes: Uint8Array })
-  /** Carries the last of `pieces` chunks, and asks the destination to accept or reject the move. */
+  /**
+   * Carries the last chunk, and asks the destination to accept or reject the move. `pieces` is the
+   * total number of chunks.
+   */
   | (MoveIdentity &
       Shards & { readonly order: 'decide'; readonly pieces: number; readonly bytes: Uint8Array })
   | { readonly order: 'end'; readonly move: number; readonly isTaken: boolean }
-  /** Changes the plan. Only the planner accepts it: the first group, until it leaves or is lost. */
+  /**
+   * Changes the plan. Only the planner group accepts this command. That is the first group, until
+   * it leaves or is lost.
+   */
   | { readonly order: 'plan'; readonly event: ShardsEvent }
   /** Distributes a configuration, which the group adopts if it supersedes its own. */
   | { readonly order: 'follow'; readonly configuration: ShardConfiguration }
@@ -64,7 +73,7 @@ export type ShardVerdict =
   | { readonly verdict: 'staged' | 'ended' }
   /** The destination's decision. The first one is final, and repeated requests return it again. */
   | { readonly verdict: 'taken' | 'refused' }
-  /** Chunks are missing, so nothing was decided. */
+  /** The destination lacks some chunks, so it has neither accepted nor rejected the move. */
   | { readonly verdict: 'incomplete' }
   /** The command is stale: the move has ended, or the attempt was superseded. */
   | { readonly verdict: 'over' }

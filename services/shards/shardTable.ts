@@ -32,8 +32,9 @@ import type { MoveCommand, ShardOrderOf, ShardVerdict } from './shardOrder.js';
 import type { OpenMove } from './shardStatus.js';
 
 /**
- * The table as stored in snapshots. `gone` holds the redirect hints, and `anew` the configuration
- * number of the last recovery that was applied.
+ * The shard table as stored in snapshots. `gone` holds the last known owners of other groups'
+ * shards, and `anew` holds the configuration number of the last lost-group recovery that was
+ * applied.
  */
 export interface PackedShardTable {
   readonly owned: readonly Shards[];
@@ -60,7 +61,7 @@ export class ShardTable {
   readonly #arrivals: ShardArrivals;
   /** The last known owners of the shards that this group does not own. */
   #redirectHints: readonly ShardRange[];
-  /** The value that the low watermark (`floor`) has while no move is open. */
+  /** A lower bound for the id of the next move. `floor` returns it while no move is open. */
   #nextMove: number;
   #plan: ShardConfiguration;
   #isExcluded: boolean;
@@ -211,8 +212,8 @@ export class ShardTable {
     // reject them during a recovery, when owners must not change.
     const mayAccept = number === 0 || (Object.hasOwn(groups, this.#group) && seeking === undefined);
     return this.#arrivals.decide(command, (chunks) => {
-      // This group may still own the shards, if an earlier move of them away from here has not
-      // ended.
+      // This group may still own the arriving shards, if it sent them away earlier and that move
+      // has not ended yet.
       if (!mayAccept || this.#owned.some((ownedRange) => overlap(ownedRange, command)))
         return false;
       for (const chunk of chunks) this.#holder.take(chunk, index);

@@ -83,7 +83,7 @@ function refreshPlan<C>(exchange: PlanExchange<C>, [group, ...others]: readonly 
   exchange.sendPlan(group, (status) => status ?? refreshPlan(exchange, others));
 }
 
-/** The other groups, with the planner first. Empty if this group is the planner. */
+/** Returns the other groups, with the planner first. Returns none if this group is the planner. */
 function groupsToAsk({ planner, groups }: ShardConfiguration, group: string): readonly string[] {
   if (planner === group) return [];
   const names = Object.keys(groups).filter((name) => name !== group && name !== planner);
@@ -91,8 +91,8 @@ function groupsToAsk({ planner, groups }: ShardConfiguration, group: string): re
 }
 
 /**
- * Performs the sharding duties of a group's leader: it moves shards, rebalances them, and
- * broadcasts the plan.
+ * Runs the sharding tasks of a group's leader: it moves shards, rebalances them, and broadcasts the
+ * plan.
  */
 export class ShardLeader<C> {
   readonly #mover: ShardMover<C>;
@@ -116,8 +116,8 @@ export class ShardLeader<C> {
   }
 
   /**
-   * Updates the leader's duties to match the state. Call after applying a control command or a
-   * snapshot.
+   * Starts and stops moves and broadcasts to match the replicated state. Call after applying a
+   * control command or a snapshot.
    */
   reconcile(): void {
     this.#mover.reconcile();
@@ -200,7 +200,10 @@ class Sharded<C, R, Q, A> {
     machine.whenAged?.((shards) => this.#changes?.markRangeChanged(shards));
   }
 
-  /** Returns the wrapped machine. Members that sharding does not affect are passed through. */
+  /**
+   * Returns the sharded state machine. Members that sharding does not affect come from the inner
+   * machine.
+   */
   asMachine(): ShardedStateMachine<C, R, Q, A> {
     const machine = this.#machine;
     return {

@@ -3,13 +3,16 @@
 import { systemRandom } from '../../../actors/random.js';
 import { systemClock } from '../../../actors/time/clock.js';
 
-/** The time and random seed of one step. */
+/** The time and the random seed that a replicated machine sees while it processes one event. */
 export interface StepContext {
   /** Log time, in ms since the Unix epoch. */
   readonly at: number;
   /** The seed for `random()` during this step. */
   readonly seed: number;
-  /** True in the simulator, where traps are enabled by default. */
+  /**
+   * True in the simulator, where the traps that detect nondeterministic calls are enabled by
+   * default.
+   */
   readonly isSimulated?: boolean;
 }
 
@@ -55,8 +58,8 @@ export function withStepContext<T>(context: StepContext, step: () => T): T {
 }
 
 /**
- * Derives a random seed from an instance's address and `number`, which is a log index, or the
- * negated number of a timer or activity.
+ * Derives a random seed from an instance's address and a number that identifies the step: a log
+ * index, or the negated number of a timer or activity.
  */
 export function seedOf(number: number, address: string): number {
   let seed = Math.imul(number | 0, 0x9e3779b1) ^ Math.imul((number / twoTo32) | 0, 0x85ebca6b);
