@@ -164,7 +164,7 @@ export class ShardedClient<C, R, Q = never, A = never> {
 
   #applyRedirect({ why, shard, to }: ShardObjection): void {
     if (why !== 'moved') return;
-    // The group does not know the new owner, so reload the routing table.
+    // The redirect names no new owner, so reload the routing table.
     if (to === '') this.#refreshOwners().catch(() => {});
     else this.#owners.set(shard, to);
   }

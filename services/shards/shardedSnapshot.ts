@@ -51,7 +51,10 @@ export class ShardedRestoring implements IncrementalRestore {
   readonly #state: IncrementalRestore;
   readonly #buffers = this.#readTable();
   #table: PackedGroupShards | undefined;
-  /** The buffer being filled. Undefined once the remaining bytes belong to the machine. */
+  /**
+   * The metadata buffer that is being filled. Undefined once all remaining bytes belong to the
+   * state machine's own snapshot.
+   */
   #buffer = this.#buffers.next().value;
   #filledBytes = 0;
 
@@ -76,7 +79,8 @@ export class ShardedRestoring implements IncrementalRestore {
   }
 
   finish(): void {
-    // A snapshot without metadata may be shorter than the header.
+    // A snapshot without metadata may be shorter than the metadata header. The bytes buffered so
+    // far then belong to the machine.
     if (this.#filledBytes > 0) this.#state.push(this.#buffer!.subarray(0, this.#filledBytes));
     this.#state.finish();
     this.#finish(this.#table);

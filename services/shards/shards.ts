@@ -46,7 +46,10 @@ function setupFor(count: number) {
   });
 }
 
-/** Creates the shard controller for `count` shards: from 1 to 16,384, the slot count of Redis. */
+/**
+ * Creates the shard controller's statechart. `count` is the number of shards, from 1 to 16,384 (the
+ * number of Redis hash slots).
+ */
 export function shards(count = 16_384) {
   if (!(Number.isSafeInteger(count) && count >= 1 && count <= 16_384)) {
     throw new RangeError(`count: ${count} is not an integer from 1 to 16384`);

@@ -1,7 +1,7 @@
 /** Validates plan events that come from users or programs. */
 import type { ShardsEvent } from './nextConfiguration.js';
 
-/** The maximum length of a name, and of a list of names or addresses. */
+/** The maximum number of characters in a name, and of elements in a list of names or addresses. */
 const lengthMax = 255;
 
 const fields: Readonly<Record<ShardsEvent['type'], Readonly<Record<string, Check>>>> = {

@@ -35,7 +35,10 @@ export interface CoordinatorResult<R> {
 
 export interface CoordinatorOptions<C, R> {
   readonly transaction: TransactionRecord<C>;
-  /** Returns the latest known low watermark of the first participant. */
+  /**
+   * Returns the latest known low watermark: all transactions of the first participant with lower
+   * ids have finished.
+   */
   readonly lowWatermark: () => number;
   readonly send: SendCommand<C, R>;
   readonly clock: Clock;
@@ -143,7 +146,8 @@ export class Coordinator<C, R> {
     if (this.#isStopped) return;
     this.#recordResponse(group, response);
     const event = eventForResponse(group, response);
-    // A participant's commit or abort is final, so even a late response counts.
+    // A participant's commit or abort is final, so accept that response even if it is from an
+    // earlier round.
     if (round === this.#round || event.type === 'ended') this.#sendEvent(event);
   }
 
@@ -197,11 +201,15 @@ export type AddressedCommands<C, R> = readonly (readonly [
   order: TransactionCommand<C, R>,
 ])[];
 
+/** Returns the name of every participant except the first and the last. */
 export function middleParticipants<C>({ parts }: TransactionRecord<C>): readonly string[] {
   return parts.slice(1, -1).map(({ group }) => group);
 }
 
-/** The commands that a coordinator sends in this state. `floor` is the latest low watermark. */
+/**
+ * Returns the commands that a coordinator sends in the given statechart state. `floor` is the
+ * latest low watermark: transactions with lower ids have finished.
+ */
 export function commandsToSend<C, R>(
   { value, context }: Pick<SnapshotFrom<typeof coordinatorMachine>, 'value' | 'context'>,
   { transaction, life, parts }: TransactionRecord<C>,

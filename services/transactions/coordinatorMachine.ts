@@ -8,13 +8,15 @@
 import { assign, setup } from 'xstate';
 
 export interface CoordinatorContext {
-  /** The middle participants that are not prepared yet, in locking order. */
+  /**
+   * The participants between the first and the last that are not prepared yet, in locking order.
+   */
   readonly toPrepare: readonly string[];
-  /** A participant voted no, or the wait for a lock timed out. */
+  /** True once a participant has voted no, or the wait for a lock has timed out. */
   readonly mustAbort: boolean;
   /** The last participant's decision; undefined until it is known. */
   readonly isCommitted: boolean | undefined;
-  /** The middle participants that have not committed or aborted yet. */
+  /** The participants between the first and the last that have not committed or aborted yet. */
   readonly toResolve: readonly string[];
 }
 
@@ -22,7 +24,7 @@ export type CoordinatorEvent =
   | { readonly type: 'held' }
   | { readonly type: 'refused' }
   | { readonly type: 'decided'; readonly isDone: boolean }
-  /** A middle participant has committed or aborted. */
+  /** A participant other than the first and the last has committed or aborted. */
   | { readonly type: 'ended'; readonly group: string }
   /** The first participant has committed or aborted. */
   | { readonly type: 'closed' }
@@ -46,7 +48,10 @@ export const coordinatorMachine = setup({
   },
   guards: {
     isDecided: ({ context }) => context.isCommitted !== undefined,
-    /** All middle participants are prepared, or the transaction will abort anyway. */
+    /**
+     * Whether to ask for the decision: all participants before the last are prepared, or the
+     * transaction will abort anyway.
+     */
     isReady: ({ context }) => context.mustAbort || context.toPrepare.length === 0,
     isUndecided: ({ context }) => context.isCommitted === undefined,
     isEndedBetween: ({ context }) => context.toResolve.length === 0,
@@ -59,13 +64,16 @@ export const coordinatorMachine = setup({
       toResolve: ({ context, event }) =>
         context.toResolve.filter((group) => event.type !== 'ended' || group !== event.group),
     }),
-    /** Another coordinator has finished. The first participant may still know the outcome. */
+    /**
+     * Records that another coordinator has finished the transaction. The first participant may
+     * still know the outcome.
+     */
     noteOver: assign({ toResolve: [], isCommitted: ({ context }) => context.isCommitted ?? false }),
-    /** Prepares the next middle participant. */
+    /** Asks the next participant between the first and the last to lock its shards and vote. */
     hold: () => {},
     /** Asks the last participant for the commit decision. */
     askToDecide: () => {},
-    /** Commits or aborts at the middle participants. */
+    /** Sends the commit or abort to every participant except the first and the last. */
     end: () => {},
     /** Commits or aborts at the first participant, which deletes the transaction record. */
     close: () => {},

@@ -28,7 +28,10 @@ export type PrepareFailure<R> = Extract<
   { readonly verdict: 'busy' | 'refused' | 'malformed' }
 >;
 
-/** The lock on one shard. `from` (the first participant) and `transaction` identify its owner. */
+/**
+ * The lock on one shard. The owning transaction is identified by `from` (the name of its first
+ * participant) and `transaction` (its id).
+ */
 export interface ShardLock {
   readonly from: string;
   readonly transaction: number;

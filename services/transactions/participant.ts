@@ -24,7 +24,7 @@ type CommandOf<C, R, T extends TransactionCommand<C, R>['order']> = Extract<
 >;
 
 /**
- * The state of one transaction at a middle or last participant: `held` (prepared), `done`
+ * The state of one transaction at any participant but the first: `held` (prepared), `done`
  * (committed) or `undone` (aborted).
  */
 type ParticipantRecord<C, R> =
@@ -75,7 +75,10 @@ export class Participant<C, R> {
   readonly #open = new SequenceMap<TransactionRecord<C>>();
   readonly #origins = new Map<string, OriginState<C, R>>();
   readonly #locks: LockTable<C, R>;
-  /** The value that the low watermark has while no transaction is open. */
+  /**
+   * A lower bound for the id of the next transaction. It is the low watermark while no transaction
+   * is open.
+   */
   #nextId = 0;
   #recoveredOutcomes: readonly RecoveredOutcome<R>[] = [];
 
@@ -239,8 +242,8 @@ export class Participant<C, R> {
   }
 
   /**
-   * Returns the state for a first participant, after advancing its low watermark. Returns undefined
-   * if the command is from an earlier incarnation.
+   * Returns this group's records of the transactions that group `from` began, after dropping those
+   * below `floor`. Returns undefined if the command is from an earlier incarnation of that group.
    */
   #originOf({ from, life = 0, floor }: CommandOf<C, R, 'hold' | 'decide' | 'end'>) {
     const existing = this.#origins.get(from);
@@ -260,7 +263,8 @@ export class Participant<C, R> {
 
   #forgetBelow(origin: OriginState<C, R> | undefined, floor: number): void {
     if (origin === undefined) return;
-    // Build a new Map, because deleted entries would stay in memory.
+    // Build a new Map instead of deleting from the old one, in which deleted entries would stay in
+    // memory.
     const remaining = new Map<number, ParticipantRecord<C, R>>();
     for (const [transaction, record] of origin.known) {
       if (transaction >= floor) remaining.set(transaction, record);

@@ -54,9 +54,9 @@ export type ReadOutcome<T> =
   | { readonly type: 'silent'; readonly group: string };
 
 /**
- * The maximum number of attempts. Backoff starts after the second: 1, 2, 4, 8 ms. Waiting for a few
- * transactions to finish is better than falling back to a locking read, which blocks all other
- * locking reads of its shards.
+ * The maximum number of attempts to read and validate. The waits after the second and later
+ * attempts are 1, 2, 4 and 8 ms. Waiting for a few transactions to finish is better than falling
+ * back to a locking read, which blocks all other locking reads of its shards.
  */
 const attemptsMax = 6;
 const backoffMs = (attempt: number) => 2 ** (attempt - 2);
@@ -69,7 +69,10 @@ export function readTransaction<Q, A, T>(
   new ReadAttempt(options, done, 1).begin();
 }
 
-/** A group's response in one phase: success, failure, or its name if it does not respond. */
+/**
+ * A group's response to a read or a validation: true for success, false for failure, or the group's
+ * name if it did not respond.
+ */
 type PhaseResponse = boolean | string;
 
 class ReadAttempt<Q, A, T> {

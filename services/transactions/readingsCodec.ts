@@ -1,6 +1,6 @@
 /**
- * Encodes the validation of read-only transactions as a state machine query. The query lists read
- * sets, and the result has one boolean for each of them.
+ * Encodes the validation of read-only transactions as a state machine query. The query lists sets
+ * of shards that were read, and the result says for each set whether it is unchanged.
  */
 import type { ShardReading } from './shardChanges.js';
 

@@ -47,7 +47,7 @@ interface Watched {
   isRecovering: boolean;
 }
 
-/** The responses that are assumed for a lost group. They treat it as having applied nothing. */
+/** The responses that stand in for those of a lost group, as if that group had applied nothing. */
 const lostGroupResponses: Readonly<Record<'hold' | 'decide' | 'end', ParticipantResponse<never>>> =
   {
     hold: { verdict: 'refused', why: { objection: { why: 'moved', shard: -1, to: '' } } },
@@ -67,7 +67,10 @@ export class RecoveryCoordinator<C, R> {
     this.reconcile(0);
   }
 
-  /** Updates the watched transactions. Call after applying a protocol command or a snapshot. */
+  /**
+   * Starts to watch new transactions, and stops watching finished ones. Call after applying a
+   * protocol command or a snapshot.
+   */
   reconcile(takeoverDelayMs?: number): void {
     const { open } = this.#options.participant();
     const openIds = new Set(open.map(({ transaction }) => transaction));

@@ -1,7 +1,8 @@
 /**
  * Tracks the log index at which each shard last changed, to validate read-only transactions. This
  * is not replicated state: each server tracks it locally, and after a restore every shard counts as
- * changed. Log indexes are common to the group, so any server can validate a read from another.
+ * changed. Log indexes are the same on all servers of a group, so any of them can validate a read
+ * that another one served.
  */
 import type { Shards } from '../shardable/shardRanges.js';
 

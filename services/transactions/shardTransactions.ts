@@ -93,7 +93,10 @@ export class ShardTransactions<C, R> {
     this.#participant.abandonLostGroups(isLost);
   }
 
-  /** Whether any of the shards is locked. A locked shard may still change, so it cannot be sent. */
+  /**
+   * Whether any of the shards is locked. A locked shard may still change, so it cannot be
+   * transferred to another group.
+   */
   isAnyLocked({ first, last }: Shards): boolean {
     return [...this.#participant.locks.keys()].some((shard) => first <= shard && shard <= last);
   }

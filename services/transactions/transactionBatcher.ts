@@ -42,12 +42,12 @@ type Batch<C, R> = readonly QueuedTransaction<C, R>[];
 interface BatchQueue<C, R> {
   inFlight: readonly Batch<C, R>[];
   readonly waiting: QueuedTransaction<C, R>[];
-  /** Moving average of the batch length. */
+  /** The moving average of the number of transactions per batch. */
   averageLength: number;
   lastDurationMs: number;
   /**
-   * Cancels the queue's wait. Set while the queue waits to start its batch together with those of
-   * other queues.
+   * Cancels the timer that starts the queue's next batch. Set only while the queue waits to start
+   * that batch together with those of other queues.
    */
   cancelWait: Cancel | undefined;
 }
@@ -142,7 +142,10 @@ function transactAlone<C, R>(
 }
 
 function transactBatch<C, R>(batch: Batch<C, R>, onSettledOrBlocked: () => void): void {
-  /** The commands of the whole batch, by group. `parts` records each member's range in them. */
+  /**
+   * The commands of the whole batch, by group. `parts` records which of them belong to each
+   * transaction.
+   */
   const commands = new Map<string, C[]>();
   const parts = batch.map(({ options }) =>
     options.parts().map(({ group, commands: ownCommands }) => {

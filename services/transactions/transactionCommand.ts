@@ -27,7 +27,7 @@ export interface TransactionRecord<C> {
   readonly parts: readonly TransactionPart<C>[];
 }
 
-/** Identifies a transaction to the middle and last participants. */
+/** Identifies a transaction to every participant except the first. */
 interface TransactionIdentity {
   /** The first participant. */
   readonly from: string;
@@ -39,8 +39,9 @@ interface TransactionIdentity {
 }
 
 /**
- * A protocol command. `begin` and `hold` prepare the first and a middle participant, and `decide`
- * requests the commit decision from the last. `isDone` is true to commit and false to abort.
+ * A command of the two-phase-commit protocol. `begin` prepares the first participant, `hold`
+ * prepares each later one except the last, and `decide` requests the commit decision from the last.
+ * `isDone` is true to commit and false to abort.
  */
 export type TransactionCommand<C, R> =
   /** One-phase commit for a transaction with a single participant. Takes no locks. */
@@ -53,7 +54,7 @@ export type TransactionCommand<C, R> =
       /** Whether all other participants are prepared. If false, the decision is to abort. */
       readonly isReady: boolean;
     })
-  /** Commits or aborts at a middle participant. */
+  /** Commits or aborts at a participant other than the first and the last. */
   | (TransactionIdentity & { readonly order: 'end'; readonly isDone: boolean })
   /** Commits or aborts at the first participant, after all others, and deletes the record. */
   | {
@@ -89,7 +90,10 @@ export type ParticipantResult<R> =
       readonly floor: number;
     }
   | { readonly verdict: 'held' }
-  /** No effect: the shards are locked by another transaction, or migrating. */
+  /**
+   * The command had no effect, because its shards are locked by another transaction or are
+   * migrating.
+   */
   | { readonly verdict: 'busy'; readonly objection: ShardObjection }
   | { readonly verdict: 'refused'; readonly why: AbortReason<R> }
   /** The commit decision. The first one is final, and repeated requests return it again. */
@@ -106,7 +110,10 @@ export type ParticipantResult<R> =
       readonly isDone?: boolean | undefined;
       readonly answers?: ResultsByGroup<R> | undefined;
     }
-  /** The command is stale: its transaction has finished, as its id is below the low watermark. */
+  /**
+   * The command is stale: its transaction has already finished, because the transaction's id is
+   * below the first participant's low watermark.
+   */
   | { readonly verdict: 'over' }
   /** The command is invalid. */
   | { readonly verdict: 'malformed'; readonly reason: string };

@@ -21,7 +21,10 @@ import { exactClock } from '../time/exactClock.js';
 import type { VirtualClock } from '../time/virtualClock.js';
 import { ClientPort } from './clientPort.js';
 
-/** Shorter retry intervals and timeouts than in production, because runs last only seconds. */
+/**
+ * The settings of simulated clients. Retry intervals and timeouts are shorter than in production,
+ * because a simulation lasts only seconds.
+ */
 export const simulatedClientSettings: ClientSettings = {
   ...defaultClientSettings,
   patienceMs: 300,
@@ -38,7 +41,10 @@ export type OutcomeCallback = (
 
 interface TrackedClient {
   readonly session: SessionClient;
-  /** The ids of the pending commands, keyed by the identity of their encoded bytes. */
+  /**
+   * The ids under which each pending command was sent, keyed by the array that holds the encoded
+   * command.
+   */
   readonly commandIds: Map<Uint8Array, CommandId[]>;
 }
 

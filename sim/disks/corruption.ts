@@ -59,7 +59,10 @@ export function withTruncatedFile(image: DiskImage, drawn: number): DiskImage | 
   return new Map([...image, [file, truncated]]);
 }
 
-/** Picks a file whose loss is detectable: not the last segment in use, nor a spare one. */
+/**
+ * Picks a file whose loss the server can detect: any file except the last log segment in use and
+ * the spare segments after it.
+ */
 function pickDetectableFile(image: DiskImage, drawn: number): string | undefined {
   const used = segmentsIn(image).filter(({ bytes }) => bytes.subarray(sectorBytes).some(isNonZero));
   const last = used.at(-1)?.number ?? 0;

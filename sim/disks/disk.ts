@@ -114,7 +114,10 @@ class SectorFile {
     this.volatile = this.volatile.filter((write) => !covered.has(write));
   }
 
-  /** A surviving sector is written whole, so it includes all earlier writes to that sector. */
+  /**
+   * Simulates a power loss, in which `keep` decides which sectors of the unsynced writes survive. A
+   * surviving sector is written whole, so it includes all earlier writes to that sector.
+   */
   crash(keep: (sector: number, write: number) => boolean): void {
     const lastKept = new Map<number, number>();
     const parts = this.volatile.flatMap((write) => splitIntoSectors(write));
@@ -156,7 +159,9 @@ export class SectorDisk implements Disk {
   #writeCount = 0;
   /** The token of the process that holds the folder lock. */
   #lockToken: object | undefined;
-  /** Counts crashes and kills. Operations from an earlier incarnation never complete. */
+  /**
+   * Counts crashes and kills. An operation that was issued before the latest one never completes.
+   */
   #incarnation = 0;
 
   constructor(

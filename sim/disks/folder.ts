@@ -9,7 +9,10 @@ import type { DiskImage } from './diskRules.js';
 export interface FolderDamage {
   /** True if the folder is corrupt; false if it is readable but stale. */
   readonly isCorrupt: boolean;
-  /** If only a snapshot is damaged: its base index. A new snapshot repairs the folder. */
+  /**
+   * The last log index of the damaged snapshot. Set only if nothing else is damaged, in which case
+   * a new snapshot repairs the folder.
+   */
   readonly snapshotIndex?: number;
   /** Called when the server detects the damage. */
   readonly mattered: () => void;
@@ -90,7 +93,10 @@ export class DataFolder {
     return this.#damage !== undefined || this.#bootstrappedFor !== this.#owner;
   }
 
-  /** The error with which the server must refuse to start; undefined if the folder is its own. */
+  /**
+   * The error with which the server must refuse to start. Undefined if the folder was bootstrapped
+   * for this server.
+   */
   get expectedRefusal(): RaftErrorCode | undefined {
     if (this.#bootstrappedFor === undefined) return 'RAFT_NOT_FOUNDED';
     return this.#bootstrappedFor === this.#owner ? undefined : 'RAFT_WRONG_CLUSTER';

@@ -53,9 +53,10 @@ export class PrefixError extends Error {
 }
 
 /**
- * Returns the state after these trace lines, or throws a {@link PrefixError}. An abbreviated line
- * selects the first enabled action that starts with it. `DropMessages` drops all messages in
- * flight. A `#` starts a comment, and a leading number is ignored.
+ * Takes the actions that these trace lines name and returns the resulting state, or throws a {@link
+ * PrefixError}. An abbreviated line selects the first enabled action that starts with it.
+ * `DropMessages` drops all messages in flight. A `#` starts a comment, and a leading number is
+ * ignored.
  */
 function followPrefix(space: StateSpace, initial: ClusterState, lines: readonly string[]) {
   let state = initial;
@@ -157,7 +158,10 @@ export interface Exploration {
   /** The number of distinct server states and messages. */
   readonly serverStates: number;
   readonly messages: number;
-  /** Memory of the visited set, and peak memory of the frontier, in bytes. */
+  /**
+   * The memory used by the visited states, and the peak memory used by the states still to be
+   * expanded, in bytes.
+   */
   readonly tableBytes: number;
   readonly frontierBytes: number;
   /**
