@@ -101,7 +101,10 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   #syncCount = 0;
   /** Active `impatient` faults, which make every randomized timer as short as possible. */
   readonly shortTimerFaults = new Set<OnFaultEffect>();
-  /** One-shot hooks that run during the next step, and when the next command is applied. */
+  /**
+   * One-shot hooks: `#stepHooks` run during the next step, and `#applyHooks` when the next command
+   * is applied.
+   */
   readonly #stepHooks = new Set<() => void>();
   readonly #applyHooks = new Set<() => void>();
   /** Whether the process has stopped, or failed to start, because of a disk error. */
@@ -144,7 +147,10 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     return this.replaceFolder({ bootstrappedFor: this.id, damage, files }, true);
   }
 
-  /** Simulates a power loss, which drops unsynced sectors at random. Healing restarts it. */
+  /**
+   * Simulates a power loss, which drops unsynced sectors at random. The returned function restarts
+   * the server.
+   */
   crash(mattered: OnFaultEffect): Heal {
     if (!this.#endProcess()) return nothingToHeal;
     mattered();
@@ -162,7 +168,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     return this.#startLater();
   }
 
-  /** Kills the process and replaces its data folder. Healing restarts the server. */
+  /** Kills the process and replaces its data folder. The returned function restarts the server. */
   replaceFolder(folder: FolderContents, isAnotherStore = false): Heal {
     this.#endProcess();
     this.folder.replace(folder);
@@ -177,7 +183,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     mattered();
     const isAlive = () => this.actor === first && !first.isStopped;
     const options = processOptions(this.#environment, this, { number: 0, isAlive });
-    // Uses a separate network, so that the second process gets as far as the folder lock.
+    // Use a separate network, so that the second process gets as far as the folder lock.
     const transport = memoryNetwork(options.clock).transport(this.id);
     const second = new ServerActor({ ...options, transport });
     second.start((error) => {
@@ -210,7 +216,7 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
         this.kill(mattered)();
         resume();
       });
-      // Scheduled, so that the restart follows the kill even if the fault heals at once.
+      // Schedule the restart, so that it follows the kill even if the fault heals at once.
       return () => this.#environment.clock.schedule(0, start);
     });
   }
@@ -237,7 +243,10 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
     return minSyncMs + (drawn % 16) / 16 + slowMs;
   }
 
-  /** Keeps the server down. The returned function restarts it unless another fault is active. */
+  /**
+   * Keeps the server down. The returned function restarts it, unless another fault still keeps it
+   * down.
+   */
   #startLater(): Heal {
     this.#downFaultCount++;
     let isHealed = false;
@@ -249,7 +258,8 @@ export class Host<C, R> implements SimulatedServer<C, R>, HostResources {
   }
 
   #start(): void {
-    // Without its snapshot file, the server may start from an older one.
+    // If its snapshot file is damaged, the server may start from an older snapshot, so warn the
+    // invariants that it may have lost state.
     if (this.folder.hasOnlySnapshotDamage) this.#environment.observer.folderReplaced(this, false);
     const number = ++this.#incarnation;
     const isAlive = () => this.#incarnation === number;

@@ -54,7 +54,7 @@ export interface Watch {
   leftAlone?(tookMs: number | undefined): string | undefined;
   /**
    * Checks that membership changes finish. `areOver` is true if the leader left joint consensus
-   * within `quietMs` after the `leftAlone` check.
+   * within the schedule's `quietMs` after the liveness check (`leftAlone`).
    */
   changesOver?(areOver: boolean): string | undefined;
   /**

@@ -18,7 +18,7 @@ import type { ServerSnapshot, server } from '../../machines/server.js';
 import type { Settings } from '../../machines/settings.js';
 import { createStepper, type Stepper } from '../../machines/stepper.js';
 
-/** A time after every election timeout that started at time 0, in ms. */
+/** A time, in ms, by which every election timeout that started at time 0 has expired. */
 export const lateMs = 1_000_000_000;
 
 /** The persistent state of Figure 2, which survives a crash. */
@@ -64,7 +64,7 @@ export class ServerStepper {
     this.#disk = disk;
   }
 
-  /** Restart (raft.tla): keeps the durable state, and resets everything else. */
+  /** Models the Restart action of raft.tla: keeps the durable state, and resets everything else. */
   restart(id: ServerId, durable: DurableState): ExploredServer {
     const { currentTerm, votedFor, log, snapshot } = durable;
     const { stepper } = createStepper(

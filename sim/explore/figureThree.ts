@@ -1,6 +1,7 @@
 /**
- * The safety properties of Figure 3 of the paper, as state invariants. Leader Append-Only is a
- * property of steps, so it is not checked directly; violating it leads to violating one of these.
+ * The safety properties of Figure 3 of the Raft paper, as state invariants. Leader Append-Only is a
+ * property of steps, so it is not checked directly; violating it leads to violating one of the
+ * other four.
  */
 import type { ServerContext } from '../../machines/context.js';
 import type { HistoryVariables } from './history.js';

@@ -55,7 +55,10 @@ export class Fingerprints {
     return sums;
   }
 
-  /** Returns the permutations that sort the servers by signature. `signatures` is in id order. */
+  /**
+   * Returns the indexes of the permutations that sort the servers by signature (see {@link
+   * signatureOf}). `signatures` is in the order of the server ids.
+   */
   permutationsFor(signatures: readonly number[]): readonly number[] {
     let order = 0;
     const ranks = signatures.map((signature) => {

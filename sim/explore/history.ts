@@ -45,7 +45,10 @@ export interface HistoryDelta {
   readonly commits: readonly Commit[];
 }
 
-/** Returns what a step adds to the history, or undefined if nothing. */
+/**
+ * Returns the election and the commits that a step adds to the history, or undefined if there are
+ * none.
+ */
 export function historyDeltaOf(
   before: ServerSnapshot,
   after: ServerSnapshot,

@@ -1,6 +1,6 @@
 /**
  * Breadth-first search of the state space, which finds a shortest counterexample. States get ids in
- * the order of discovery, and each symmetry class is checked once.
+ * the order of discovery. States that differ only by a permutation of the servers are checked once.
  */
 
 import type { StateInvariant } from './figureThree.js';
@@ -18,7 +18,10 @@ export const noState = -1;
  * up to twice that.
  */
 export class StateTable {
-  /** Four words for each state: the two halves of its fingerprint, its parent and its action. */
+  /**
+   * Four 32-bit integers for each state: the two halves of its fingerprint, its parent's id, and
+   * the action that led to it.
+   */
   #states: Int32Array = new Int32Array(4 * 1_024);
   /** The hash index, at most half full. Each slot holds a state id plus one, or 0 if it is free. */
   #slots: Int32Array = new Int32Array(4 * 1_024);

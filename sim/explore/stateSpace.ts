@@ -79,7 +79,7 @@ const noBounds = Object.fromEntries(
 export interface ClusterState {
   /** The interned id of each server's state, in the order of the server ids. */
   readonly servers: readonly number[];
-  /** The messages in flight, without duplicates, in the order sent. */
+  /** The interned ids of the messages in flight, without duplicates, in the order sent. */
   readonly messages: readonly number[];
   readonly history: number;
 }

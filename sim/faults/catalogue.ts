@@ -6,11 +6,11 @@ import type { FaultKind } from './fault.js';
 
 export interface CatalogueRow {
   readonly description: string;
-  /** The fault kinds that inject it. */
+  /** The simulator's fault kinds that inject this fault. */
   readonly kinds?: readonly FaultKind[];
-  /** Other mechanisms in a run that cause it. */
+  /** Describes the other mechanisms of a simulation run that cause this fault. */
   readonly inRuns?: string;
-  /** Why runs do not cover it, and which tests do instead, if any. */
+  /** Why simulation runs do not cover this fault, and which tests do instead, if any. */
   readonly notInRuns?: string;
 }
 

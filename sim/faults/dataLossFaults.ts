@@ -78,7 +78,10 @@ export const restoreCopy: FaultRules<FaultOf<'restoreCopy'>> = {
 
 const damageWasDetected = 'the server detected it, and stopped or refused to start';
 
-/** Corrupts the disk of a running server, and restarts the server when the window ends. */
+/**
+ * Returns the rules of a fault that corrupts the disk of a running server, and restarts the server
+ * when the fault ends.
+ */
 function overwriteRules<F extends Fault>(
   id: string,
   pickOverwrite: (image: DiskImage, drawn: number) => Overwrite | undefined,
@@ -98,7 +101,10 @@ function overwriteRules<F extends Fault>(
   return rules;
 }
 
-/** Kills a server, and restarts it on altered files when the window ends. */
+/**
+ * Returns the rules of a fault that kills a server, and restarts it on altered files when the fault
+ * ends.
+ */
 function alterFilesRules<F extends Fault>(
   id: string,
   alter: (image: DiskImage, drawn: number) => DiskImage | undefined,
@@ -137,7 +143,7 @@ export const damageSnapshot: FaultRules<FaultOf<'damageSnapshot'>> = {
   begin: ({ host, seed, number, mattered }) => {
     const { actor, disk, folder } = host!;
     const base = actor?.snapshot?.context.snapshot.base;
-    // A server that is still restoring the snapshot has no intact copy in memory.
+    // Skip a server that is still restoring the snapshot, because it has no intact copy in memory.
     if (base === undefined || actor!.lastApplied < base.index) return nothingToHeal;
     const file = snapshotFileName(base);
     const bytes = disk.image().get(file);

@@ -23,15 +23,17 @@ export type Target =
   | 'onlyUpToDate'
   | Deed;
 
-/** A fault. It lasts as long as its window and then heals. */
+/**
+ * A fault to inject. It lasts for the duration given in its {@link FaultWindow}, and then heals.
+ */
 export type Fault =
   /** Cuts all links between the servers in `side` and the others. */
   | { readonly kind: 'partition'; readonly side: readonly number[] }
   /** Cuts all links from and to one server. */
   | { readonly kind: 'isolate'; readonly server: Target }
-  /** Drops all messages from one server. It still receives. */
+  /** Drops all messages from one server. The server still receives messages. */
   | { readonly kind: 'mute'; readonly server: Target }
-  /** Drops all messages to one server. It still sends. */
+  /** Drops all messages to one server. The server still sends messages. */
   | { readonly kind: 'deafen'; readonly server: Target }
   /** Drops `percent` percent of all messages. */
   | { readonly kind: 'loss'; readonly percent: number }
@@ -90,9 +92,14 @@ export type Fault =
   | { readonly kind: 'slowDisk'; readonly server: Target; readonly extraMs: number }
   /** Blocks the fsyncs of one server until the window ends. */
   | { readonly kind: 'stallDisk'; readonly server: Target }
-  /** Fails the fsyncs of one server. It must stop, and restarts when the window ends. */
+  /**
+   * Makes the fsyncs of one server fail. The server must stop, and it restarts when the fault ends.
+   */
   | { readonly kind: 'failSync'; readonly server: Target }
-  /** Fails writes, like `failSync`. A snapshot that cannot be written is abandoned. */
+  /**
+   * Makes the disk writes of one server fail; otherwise like `failSync`. A snapshot that cannot be
+   * written is abandoned.
+   */
   | { readonly kind: 'failWrite'; readonly server: Target }
   /** Kills the process and fails its reads, so that it cannot start until the window ends. */
   | { readonly kind: 'failRead'; readonly server: Target }
@@ -129,9 +136,9 @@ export type Fault =
    */
   | { readonly kind: 'wipe'; readonly server: Target }
   /**
-   * Kills `server` and `with` (default: the next by number) and exchanges their folders. When the
-   * window ends, both refuse to start (`RAFT_WRONG_CLUSTER`) and stay down. A second swap repairs
-   * it.
+   * Kills the servers `server` and `with` (default: the next by number) and exchanges their
+   * folders. When the fault ends, both refuse to start (`RAFT_WRONG_CLUSTER`) and stay down. A
+   * second swap restores their folders.
    */
   | { readonly kind: 'swap'; readonly server: Target; readonly with?: number }
   /**

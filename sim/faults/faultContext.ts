@@ -13,7 +13,9 @@ export interface FaultContext<F extends Fault = Fault> {
   readonly fault: F;
   /** Duration, in virtual ms; infinite if the caller heals the fault. */
   readonly dur: number;
-  /** The sequence number of the fault in its run. It is the key for the fault's random draws. */
+  /**
+   * The sequence number of the fault in its run. The fault's random choices are derived from it.
+   */
   readonly number: number;
   /** The target host; undefined if the fault has none. */
   readonly host: Host<any, any> | undefined;
@@ -26,7 +28,10 @@ export interface FaultContext<F extends Fault = Fault> {
    * leader accepts the change.
    */
   readonly requestMembers: (to: readonly number[], onAccepted: () => void) => Heal;
-  /** Must be called when the fault affects a server's behaviour. */
+  /**
+   * Records that the fault had an effect. The fault must call it when it affects a server's
+   * behaviour.
+   */
   readonly mattered: () => void;
 }
 

@@ -53,7 +53,8 @@ export class FaultScheduler<C, R> {
   }
 
   /**
-   * Stops starting scheduled faults. Returns the latest time, up to `ms`, at which a fault ends.
+   * Prevents further scheduled faults from starting. Returns the latest time, up to `ms`, at which
+   * a started fault ends.
    */
   stop(ms: number): number {
     this.#isStopped = true;

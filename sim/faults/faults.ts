@@ -130,7 +130,7 @@ export function isSurvivable(
   const intact = hosts.filter((other) => !other.folder.hasLostState && !destroyed.includes(other));
   const hasIntactQuorum = (voterSets: Halves) =>
     isQuorum(voterSets, (id) => intact.some((other) => other.id === id));
-  // A majority of initial members that bootstraps again would form a separate cluster.
+  // If a majority of the initial members bootstrapped again, they would form a separate cluster.
   if (fault.kind === 'rejoin' && !hasIntactQuorum([members.founders])) return false;
   return (
     destroyed.every(({ folder }) => folder.hasLostState) ||

@@ -1,6 +1,6 @@
 /**
- * Implements operator requests, and those process, clock and disk faults that leave synced data
- * intact.
+ * Implements operator requests (leadership transfers and membership changes), and those process,
+ * clock and disk faults that leave synced data intact.
  */
 
 import type { DiskOperation } from '../disks/diskRules.js';

@@ -9,12 +9,12 @@ import type { VirtualClock } from '../time/virtualClock.js';
 import type { Heal } from './heal.js';
 import type { OnFaultEffect } from './overlappingFaults.js';
 
-/** Retry interval, in ms. */
+/** The interval at which the membership change is requested again, in ms. */
 const retryIntervalMs = 10;
 
 /**
- * Keeps requesting a change to the members `to`, until healed or until a leader accepts it. Calls
- * `onAccepted` in the latter case.
+ * Keeps requesting that the servers numbered in `to` become the members, until the returned
+ * function is called or a leader accepts the change. Calls `onAccepted` in the latter case.
  */
 export function requestMembers(
   servers: readonly SimulatedServer[],

@@ -50,7 +50,10 @@ export const deafen = partitionRules<FaultOf<'deafen'>>(['N9'], ({ host }) => {
 export const bridge = partitionRules<FaultOf<'bridge'>>(['N10'], ({ host, hosts }) => {
   const { number } = host!;
   const half = Math.floor(hosts.length / 2);
-  /** Positions are counted from the bridge server, so that any server can be the bridge. */
+  /**
+   * Whether a server is in the first half. Positions are counted from the server that connects both
+   * halves, so that any server can have that role.
+   */
   const isInFirstHalf = (server: number) => (server - number + hosts.length) % hosts.length <= half;
   return (from, to) =>
     from !== number && to !== number && isInFirstHalf(from) !== isInFirstHalf(to);
@@ -61,7 +64,8 @@ export const ring = partitionRules<FaultOf<'ring'>>(['N11'], ({ hosts: { length 
   const reach = Math.ceil(Math.floor(length / 2) / 2);
   return (from, to) => {
     const distance = Math.abs(from - to);
-    // A ring of three would be fully connected, so three servers form a line.
+    // A ring of three would be fully connected, so three servers form a chain whose ends are
+    // disconnected.
     return Math.min(distance, length > 3 ? length - distance : distance) > reach;
   };
 });
@@ -276,9 +280,9 @@ function addDuplication(
 }
 
 /**
- * Frames need no checksum of their own: TCP retransmits damaged packets, and TLS or the decoder
- * closes the connection. A damaged message is therefore dropped. Deliberate tampering is not
- * modelled.
+ * Corrupts messages in transit, and drops the damaged ones. Frames need no checksum of their own:
+ * TCP retransmits damaged packets, and TLS or the decoder closes the connection. Deliberate
+ * tampering is not modelled.
  */
 export const corruption: FaultRules<FaultOf<'corruption'>> = {
   ids: ['N17'],

@@ -40,6 +40,7 @@ export function addOneShotFault(hooks: Set<() => void>, startFault: () => () => 
   };
 }
 
+/** Tells each of the active faults that it has had an effect on the run. */
 export function reportMattered(active: ReadonlySet<OnFaultEffect>): void {
   for (const mattered of active) mattered();
 }

@@ -25,9 +25,15 @@ const target: Schema = {
 const percent: Schema = { type: 'number', minimum: 0, maximum: 100 };
 /** A delay of up to ten minutes. */
 const delayMs: Schema = { type: 'number', minimum: 0, maximum: 600_000 };
-/** A period or the bound of a random delay. It must be positive, so that time advances. */
+/**
+ * The schema of a period, or of the upper bound of a random delay, in ms. The value must be
+ * positive, so that time advances.
+ */
 const positiveMs: Schema = { ...delayMs, minimum: 1 };
-/** A shift of the wall clock, in ms: at most ten years either way from the start in 2020. */
+/**
+ * The schema of a wall-clock shift, in ms: at most ten years either way from the simulation's start
+ * in 2020.
+ */
 const jumpMs: Schema = { type: 'integer', minimum: -315_360_000_000, maximum: 315_360_000_000 };
 
 const messageTypes: Readonly<Record<MessageType, true>> = {
@@ -97,7 +103,7 @@ const fieldsByKind: { readonly [K in FaultKind]: FieldSchemas<Extract<Fault, { k
   secondProcess: { server: target },
 };
 
-/** The optional fields. */
+/** The names of the fault fields that may be omitted. */
 const optionalFields = new Set(['with']);
 
 export const faultSchema: Schema = {

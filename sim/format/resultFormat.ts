@@ -7,7 +7,7 @@ const count: Schema = { type: 'integer', minimum: 0 };
 const counts: Schema = { type: 'object', additionalProperties: count };
 const { $schema, ...schedule } = scheduleSchema;
 
-/** The options that define a campaign. */
+/** The schema of the options that define a campaign, which is a series of simulation runs. */
 const scope: Schema = {
   type: 'object',
   description: 'The options of the campaign. All its shards agree on everything but shard.',
@@ -44,7 +44,7 @@ const violationFields: Readonly<Record<string, Schema>> = {
   server: { type: 'string' },
 };
 
-/** The fields that a campaign and a single run share. */
+/** The result fields that a campaign (a series of runs) and a single run have in common. */
 const commonFields: Readonly<Record<string, Schema>> = {
   events: { ...count, description: 'Messages, timers and disk completions delivered to servers.' },
   faults: {

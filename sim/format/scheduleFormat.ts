@@ -17,7 +17,7 @@ export interface Case<C = number> {
 /** By default a run lasts this long after the last event of its schedule, in ms. */
 const defaultTailMs = 3_000;
 
-/** The latest allowed time, in virtual ms: about eleven days. */
+/** The latest time that a schedule may specify, in virtual ms (about eleven days). */
 const timeMaxMs = 1_000_000_000;
 
 const duration: Schema = {

@@ -1,6 +1,6 @@
 /**
- * The clients of a multi-group run. They follow redirects, and cache which group owns each
- * partition. The cache may become stale.
+ * The clients of a multi-group run. They follow redirects, and cache which group owns each part of
+ * the data. The cache may become stale.
  */
 import { type Codec, jsonCodec } from '../../actors/applying/stateMachine.js';
 import { type OutcomeCallback, SessionClient } from '../../actors/client/sessionClient.js';
@@ -65,7 +65,7 @@ export class GroupClient {
     const port = new ClientPort({ client, servers: simulation.servers.length, beside, ...link });
     return new SessionClient({
       port: {
-        // A partitioned client gets no response, and retries.
+        // While the client is cut off from the group, it gets no response and keeps retrying.
         request: (call, done) => {
           if (!isCutOff(group)) port.request(call, (response) => isCutOff(group) || done(response));
         },

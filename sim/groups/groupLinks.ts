@@ -14,8 +14,8 @@ import { GroupClient, type GroupClientOptions } from './groupClients.js';
 import { SyncPromise } from './syncPromise.js';
 
 /**
- * The lowest client number that servers use for their requests to other groups. It is also the size
- * of a block of numbers: each incarnation of the server processes uses its own block.
+ * The lowest client number that servers use for their requests to other groups. Client numbers are
+ * divided into blocks of this size, and a server moves to the next block each time it restarts.
  */
 const clientNumberBase = 1_024;
 

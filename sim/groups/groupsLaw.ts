@@ -17,7 +17,8 @@ export interface AppliedInGroup {
 export interface GroupsWatch {
   appliedIn?(applied: AppliedInGroup): string | undefined;
   /**
-   * Whether work is still pending. The fault-free final phase of the run waits for it to finish.
+   * Whether the checker is still waiting for work to finish. The fault-free final phase of the run
+   * waits while this is true.
    */
   isWaiting?(): boolean;
   /**

@@ -28,7 +28,8 @@ export interface StuckOperation<S> {
   readonly index: number;
   readonly key: string | undefined;
   /**
-   * The number of operations in the longest valid order. `total` is the number of all operations.
+   * The number of operations in the longest valid sequential order that the search found, out of
+   * `total` operations.
    */
   readonly orderLength: number;
   readonly total: number;
@@ -86,13 +87,13 @@ function excerpt(value: string, difference: number): string {
 
 /** Resource limits of a check. */
 export interface Limits {
-  /** Maximum number of configurations stored while checking one key. */
+  /** The maximum number of search states that are stored while checking one key. */
   readonly states: number;
 }
 
 /**
- * The default limits. On a hard history, a million configurations take a few hundred megabytes and
- * about ten seconds. Most histories need about one configuration per operation.
+ * The default limits. On a hard history, a million search states take a few hundred megabytes and
+ * about ten seconds. Most histories need about one search state per operation.
  */
 export const defaultLimits: Limits = { states: 1_000_000 };
 
