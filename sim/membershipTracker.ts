@@ -24,8 +24,8 @@ export class MembershipTracker {
   }
 
   /**
-   * Records the latest committed configuration; called after each step. No configuration is missed,
-   * because each one is committed in a step of some leader.
+   * Records the latest committed configuration. Called after each step of a server. No
+   * configuration is missed, because each one is committed in a step of some leader.
    */
   onStep({ configuration, commitIndex }: ServerContext): void {
     if (configuration.index > this.#committed.index && configuration.index <= commitIndex) {

@@ -71,7 +71,10 @@ export class Observer {
     return this.#digest.toString();
   }
 
-  /** The coverage counters of all invariants. */
+  /**
+   * The coverage counters of all invariants: how often each interesting situation occurred, by
+   * name.
+   */
   get sometimes(): Record<string, number> {
     return Object.fromEntries(
       this.#checkers.flatMap(({ watch }) => Object.entries(watch.sometimes ?? {})),
@@ -100,7 +103,7 @@ export class Observer {
     if (applied.entry.index % stateCheckInterval === 0) this.#checkState(server);
   }
 
-  /** A server's state machine is about to execute the command of this entry. */
+  /** Reports that a server's state machine is about to execute the command of this log entry. */
   executed(server: EventSource, { index, term }: Record<'index' | 'term', number>) {
     this.ask(server, (watch) => watch.executed?.(server.id, index, term));
   }
@@ -111,17 +114,26 @@ export class Observer {
     this.ask({ number, id: `client ${number}` }, (watch) => watch.client?.(event));
   }
 
-  /** Reports how long the cluster took to commit after the last fault; undefined if it did not. */
+  /**
+   * Reports how long the cluster took to commit an entry after the last fault. `tookMs` is
+   * undefined if it committed none.
+   */
   leftAlone(tookMs: number | undefined): void {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.leftAlone?.(tookMs));
   }
 
-  /** Reports whether all membership changes have completed in the quiet period. */
+  /**
+   * Reports whether all membership changes completed during the fault-free period at the end of the
+   * run.
+   */
   changesOver(areOver: boolean): void {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.changesOver?.(areOver));
   }
 
-  /** Reports the operations that are still pending at the end of the quiet period. */
+  /**
+   * Reports the client operations that are still pending after the fault-free period at the end of
+   * the run.
+   */
   stillWaiting(operations: readonly Operation[]): void {
     this.ask({ number: 0, id: 'everybody' }, (watch) => watch.stillWaiting?.(operations));
   }
@@ -143,7 +155,10 @@ export class Observer {
     for (const { watch } of this.#checkers) watch.tornTailCut?.(id, bytes);
   }
 
-  /** Reports a change of log segments. `recover` returns the state that a restart would recover. */
+  /**
+   * Checks what a server would recover from its data folder after its log segments have changed.
+   * `recover` returns the state that a restart would recover.
+   */
   folderCopied(server: EventSource, recover: () => Recovered): void {
     if (!this.#checksFolders) return;
     try {

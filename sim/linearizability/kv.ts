@@ -8,8 +8,8 @@ export type KvInput =
   | { readonly type: 'put' | 'append'; readonly key: string; readonly value: string };
 
 /**
- * The key-value model. A get returns the value or null; other results are ignored. For a store
- * whose missing keys read as empty strings, use `{ ...kv, initial: '' }`.
+ * The key-value model. A get returns the value or null; the results of puts and appends are
+ * ignored. For a store whose missing keys read as empty strings, use `{ ...kv, initial: '' }`.
  */
 export const kv: Model<KvValue, KvInput, KvValue> = {
   initial: null,
@@ -33,9 +33,9 @@ export const kv: Model<KvValue, KvInput, KvValue> = {
 };
 
 /**
- * Whether `wanted` can be built by appending to `state` or to the value of a put. The check lets
- * each append be used any number of times. That makes it fast, but it also accepts some unreachable
- * values.
+ * Whether the string `wanted` can be built by appending to `state` or to the value of a put, using
+ * the operations in `between`. The check lets each append be used any number of times. That makes
+ * it fast, but it also accepts some unreachable values.
  */
 function isReachable(state: string, wanted: string, between: readonly KvInput[]): boolean {
   const starts = wanted.startsWith(state) ? [state.length] : [];

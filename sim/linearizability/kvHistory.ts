@@ -1,4 +1,7 @@
-/** Generates concurrent key-value histories with random linearization points, to test checkers. */
+/**
+ * Generates concurrent key-value histories for testing linearizability checkers. Each operation
+ * takes effect at a random time between its call and its return.
+ */
 import { draw } from '../random.js';
 import type { KvInput, KvValue } from './kv.js';
 import type { Operation } from './operation.js';
@@ -28,7 +31,10 @@ interface PlannedOperation {
   readonly isLost: boolean;
 }
 
-/** The `purpose` key for this file's random draws. No other code uses it. */
+/**
+ * The `purpose` argument of `draw`, which keeps this file's random numbers independent of all
+ * others. No other code uses this value.
+ */
 const drawPurpose = 100;
 /** An operation takes 1 to 100 ms, and a client pauses for less than 5 ms between operations. */
 const durationMsMax = 100;
@@ -84,7 +90,10 @@ function kvInput(key: string, drawn: number, value: string): KvInput {
   return { type: drawn === 5 && value.charCodeAt(0) % 2 === 0 ? 'put' : 'append', key, value };
 }
 
-/** Returns the first operation after the middle at which the defect is observable, or -1. */
+/**
+ * Returns the index of the first operation in the second half of `planned` at which the defect
+ * would be visible to a client, or -1 if there is none.
+ */
 function defectIndex(planned: readonly PlannedOperation[], defect: KvDefect | undefined): number {
   if (defect === undefined) return -1;
   const revealsDefect = defect === 'staleRead' ? isAfterAppend : isAppendThatIsRead;

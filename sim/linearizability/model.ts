@@ -26,15 +26,15 @@ export interface Model<S, I, O> {
   /** Returns the expected result of an operation in a state, for explanations. */
   answer?(state: S, input: I): O | undefined;
   /**
-   * Whether `input` could still return `output`; used to prune the search. Must return false only
-   * if no sequence of operations from `between` leads from `state` to a state with that result.
-   * `between` includes the operation itself.
+   * Whether the operation `input` could still return `output`; used to prune the search. `between`
+   * holds the operations that may take effect before it returns, including the operation itself.
+   * Must return false only if no sequence of them leads from `state` to a state with that result.
    */
   mayAnswer?(state: S, input: I, output: O, between: readonly I[]): boolean;
   /**
    * Whether `observer` could see the effect of `input`, an operation with an unknown outcome. Must
    * return false only if `observer` would behave the same had the operation never taken effect. The
-   * search ignores unknown operations that nothing observes.
+   * search ignores an operation with an unknown outcome if nothing observes it.
    */
   isShownBy?(input: I, observer: Operation<I, O>): boolean;
 }

@@ -16,7 +16,10 @@ export type RegisterInput =
       readonly value: RegisterValue;
     };
 
-/** A read returns the value, a cas returns whether it wrote, and a write returns nothing. */
+/**
+ * The result of an operation: a read returns the value, a compare-and-set returns whether it wrote,
+ * and a write returns nothing.
+ */
 export type RegisterOutput = RegisterValue | boolean;
 
 /** The register model. */

@@ -1,9 +1,11 @@
 /**
- * Backtracking search for a linearization (Wing and Gong 1993, memoized as in Lowe 2017). In each
- * configuration it tries every operation that may come next, earliest call first.
+ * Backtracking search for a linearization (Wing and Gong 1993, memoized as in Lowe 2017). A
+ * configuration is a set of linearized operations and the resulting state. In each configuration,
+ * the search tries every operation that may come next, earliest call first.
  *
- * Unknown operations would multiply the orders, since each may take effect anywhere or not at all.
- * They are therefore tried last, only when a result needs them, and one is skipped if:
+ * Operations with an unknown outcome would multiply the possible orders, since each may take effect
+ * anywhere or not at all. They are therefore tried last, only when a result needs them, and one is
+ * skipped if:
  * - it does not change the state;
  * - it overwrites the effect of the unknown operation just before it; or
  * - the same configuration was reached with a subset of the unknown operations (`visited.ts`).
@@ -63,7 +65,9 @@ export class Timeline {
     return this.#next.length - 1;
   }
 
-  /** The first remaining position; `end` if there is none. */
+  /**
+   * The position of the first call or return that is still in the list; `end` if the list is empty.
+   */
   get first(): number {
     return this.#next[0]!;
   }
@@ -150,11 +154,15 @@ class StateIds<S, I, O> {
   }
 }
 
-/** The look-ahead checks this many of the next operations that return a result, skipping none. */
+/**
+ * How many of the upcoming results the look-ahead checks one by one, before it starts to skip
+ * results.
+ */
 const denseCheckCount = 8;
 /**
- * The furthest operation that the look-ahead checks. Beyond `denseCheckCount` it checks only the
- * 16th, 32nd and 64th, which is enough to find a wrong order whose effect persists.
+ * How many results ahead the look-ahead checks at most. After the first `denseCheckCount` results
+ * it checks only the 16th, 32nd and 64th, which is enough to find a wrong order whose effect
+ * persists.
  */
 const lookAheadMax = 64;
 
@@ -185,7 +193,10 @@ class LookAhead<S, I, O> {
     this.#visited = visited;
   }
 
-  /** Returns a completed operation whose result is unreachable from `state`, or else -1. */
+  /**
+   * Returns the index of a completed operation whose result is unreachable from `state`, or -1 if
+   * none is found.
+   */
   findUnreachable(state: S): number {
     if (this.#model.mayAnswer === undefined) return -1;
     const between: I[] = [];
@@ -226,7 +237,10 @@ function isChecked(ordinal: number): boolean {
   return ordinal <= denseCheckCount || (ordinal & (ordinal - 1)) === 0;
 }
 
-/** A configuration from which the search cannot continue. */
+/**
+ * A point at which the search must backtrack, because no remaining operation can be linearized
+ * next.
+ */
 export interface DeadEnd<S> {
   readonly state: S;
   /**
@@ -251,7 +265,10 @@ export type SearchResult<S> =
       readonly order: readonly number[];
       readonly deadEnds: readonly DeadEnd<S>[];
     }
-  /** The search gave up after `states` configurations. */
+  /**
+   * The search reached its memory limit and gave up. `states` is the number of configurations that
+   * it visited.
+   */
   | { readonly type: 'full'; readonly states: number };
 
 const deadEndsMax = 8;
@@ -271,8 +288,8 @@ export class LinearizationSearch<S, I, O> {
   #deepestCount = -1;
   #deadEnds: DeadEnd<S>[] = [];
   /**
-   * The order of operations that got furthest before a dead end. `#commonPrefixLength` is the
-   * length of the prefix that it shares with the current order.
+   * `#longestOrder` is the order of operations that got furthest before a dead end.
+   * `#commonPrefixLength` is the length of the prefix that it shares with the current order.
    */
   readonly #longest: number[] = [];
   #commonPrefixLength = 0;
@@ -375,7 +392,10 @@ export class LinearizationSearch<S, I, O> {
     this.#state = state;
   }
 
-  /** Undoes the last operation, and returns the position from which to try alternatives. */
+  /**
+   * Undoes the most recently linearized operation, and returns the position from which to try
+   * alternatives.
+   */
   #backtrack(): number {
     const operation = this.#order.pop()!;
     this.#commonPrefixLength = Math.min(this.#commonPrefixLength, this.#order.length);

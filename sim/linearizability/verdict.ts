@@ -15,7 +15,7 @@ export interface Violated {
   readonly verdict: 'violated';
   /** The key whose operations are not linearizable, if the model has keys. */
   readonly key?: string;
-  /** The longest valid order that the search found. */
+  /** The longest valid order of operations that the search found, as indexes in the history. */
   readonly longest: readonly number[];
   /** The operations whose results are impossible after `longest`. */
   readonly stuckAt: readonly number[];
@@ -23,10 +23,16 @@ export interface Violated {
   readonly explanation: string;
 }
 
-/** The search reached its limit. The history may or may not be linearizable. */
+/**
+ * The search gave up after visiting too many configurations. The history may or may not be
+ * linearizable.
+ */
 export interface Undecided {
   readonly verdict: 'undecided';
-  /** The number of configurations visited. */
+  /**
+   * The number of configurations (a set of linearized operations and the resulting state) that the
+   * search visited.
+   */
   readonly states: number;
 }
 

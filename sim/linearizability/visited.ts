@@ -28,15 +28,15 @@ function zobrist(i: number): number {
 export class VisitedConfigurations {
   readonly #limit: number;
   /**
-   * A bitset of the completed operations that are currently linearized. `#unknown` is the same for
-   * operations with an unknown outcome.
+   * `#completed` is a bitset of the completed operations that are currently linearized. `#unknown`
+   * is the same for operations with an unknown outcome.
    */
   readonly #completed: Uint32Array;
   readonly #unknown: Uint32Array;
   /**
-   * The range of `#completed` that is stored: the words before `#first` are all ones, and those
-   * from `#last` on are zero. The range is short, since operations are linearized roughly in call
-   * order.
+   * The range of words of `#completed` that an entry stores: the words before `#firstWord` are all
+   * ones, and those from `#endWord` on are zero. The range is short, since operations are
+   * linearized roughly in call order.
    */
   #first = 0;
   #last = 0;
@@ -50,14 +50,16 @@ export class VisitedConfigurations {
   #count = 0;
 
   /**
-   * Takes the numbers of operations of each kind, and the maximum number of configurations.
-   * `randomWord` supplies the Zobrist keys, which affect only speed.
+   * `completedCount` and `unknownCount` are the numbers of operations with a known and an unknown
+   * outcome. `limit` is the maximum number of configurations. `randomWord` supplies the keys for
+   * Zobrist hashing, which affect only speed.
    */
   constructor(completedCount: number, unknownCount: number, limit: number, randomWord = zobrist) {
     this.#limit = limit;
     this.#completed = new Uint32Array(Math.ceil(completedCount / wordBits));
     this.#unknown = new Uint32Array(Math.ceil(unknownCount / wordBits));
-    // Unknown operations are not hashed, so entries that differ only in them share a bucket.
+    // Operations with an unknown outcome are not hashed, so entries that differ only in those
+    // operations share a bucket.
     this.#zobrist = new Uint32Array(2 * completedCount).map((_, i) => randomWord(i));
   }
 

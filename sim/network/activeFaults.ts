@@ -5,8 +5,8 @@ export interface OutgoingMessage {
   readonly from: number;
   readonly to: number;
   /**
-   * The number of the link. Together with the message's sequence number on that link, it is the key
-   * for the message's random draws.
+   * The number of the directed link from sender to receiver. Together with the message's sequence
+   * number on that link, it is the key for the message's random draws.
    */
   readonly link: number;
   readonly number: number;
@@ -18,7 +18,8 @@ export interface OutgoingMessage {
   extraMs: number;
   readonly copies: Duplicate[];
   /**
-   * Callbacks that run when the message is delivered. They belong to the faults that delayed it.
+   * Callbacks that run when the message is delivered, to tell each fault that delayed it that it
+   * had an effect.
    */
   readonly tellOnArrival: (() => void)[];
 }
@@ -30,7 +31,10 @@ export interface Duplicate {
   readonly arrived: () => void;
 }
 
-/** A message on a connection. Faults can delay it or break the connection, but not drop it. */
+/**
+ * A message on a TCP-like connection. Faults can delay the message or break the connection, but
+ * cannot drop the message alone.
+ */
 export interface ConnectionMessage {
   readonly from: number;
   readonly to: number;
@@ -49,7 +53,10 @@ export interface NetworkFault {
   readonly holds?: (from: number, to: number, resume: () => void) => boolean;
   /** Applies the fault to a message. Returns true if it dropped or delayed the message. */
   readonly touches?: (message: OutgoingMessage) => boolean;
-  /** Applies the fault to a message on a connection. Returns true if it had an effect. */
+  /**
+   * Applies the fault to a message on a TCP-like connection. Returns true if it delayed the message
+   * or broke the connection.
+   */
   readonly strains?: (message: ConnectionMessage) => boolean;
   /** Called when the fault has an effect. */
   readonly mattered: () => void;

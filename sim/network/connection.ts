@@ -29,7 +29,7 @@ import type { ActiveFaults } from './activeFaults.js';
 
 /** Minimum latency, in ms. Up to 1 ms of jitter is added. */
 const latencyMs = 1;
-/** Retransmission interval while the link is cut, in ms. */
+/** The interval at which delivery is retried while a fault cuts the link, in ms. */
 const retransmitIntervalMs = 20;
 /** The connection breaks once its link has been cut for this long, in ms. */
 const cutTimeoutMs = 200;
@@ -156,7 +156,10 @@ export class SimulatedConnection implements ForwardStream {
     clock.schedule(direction.lastArrivalMs - clock.nowMs, () => this.#deliverNext(direction));
   }
 
-  /** Delivers the next message. While the link is cut, retries until the timeout. */
+  /**
+   * Delivers the next queued message. While a fault cuts the link, retries for up to `cutTimeoutMs`
+   * and then breaks the connection.
+   */
   #deliverNext(direction: Direction): void {
     if (this.#isBroken) return;
     const { clock, activeFaults } = this.#options;

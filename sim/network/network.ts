@@ -44,7 +44,10 @@ export class Handshakes {
     this.#options = options;
   }
 
-  /** Performs a handshake between a newly opened process and every reachable peer. */
+  /**
+   * Performs a handshake between server `from`, which has just opened its transport, and every
+   * reachable peer.
+   */
   dialAll(from: number): void {
     if (!this.areTold) return;
     const { clock, activeFaults, ids, endpoints } = this.#options;
@@ -93,7 +96,10 @@ export class Handshakes {
     return isAccepted;
   }
 
-  /** Performs one handshake with a server that is about to be added. */
+  /**
+   * Performs one handshake between server `from` and server `to`, which is about to be added to the
+   * cluster.
+   */
   meet(from: number, to: number, done: (error?: Error, newcomer?: Newcomer) => void): void {
     const { clock, activeFaults, endpoints } = this.#options;
     const local = endpoints[from]!;
@@ -252,9 +258,9 @@ export class Network {
   }
 
   /**
-   * Connects a client to server `to`. The network faults of server `beside` also affect the client.
-   * If no server has that number, no network faults affect it. `onEnded` is called when the
-   * connection breaks.
+   * Connects a client to server `to`. The client counts as located at server `beside`, so that
+   * server's network faults also affect it. If no server has that number, no network faults affect
+   * it. `onEnded` is called when the connection breaks.
    */
   connect(client: number, to: number, onEnded: () => void, beside?: number): SimulatedConnection {
     const count = this.#ids.length;

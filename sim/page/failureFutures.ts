@@ -1,2 +1,5 @@
-/** The default number of forks ("futures") to run from each point in time of a failing run. */
+/**
+ * How many times, by default, a failing run is forked at each point in time. Each fork ("future")
+ * continues with different random numbers.
+ */
 export const failureFutures = 5;

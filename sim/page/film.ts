@@ -31,7 +31,7 @@ export interface Film extends Recording {
   readonly schedule: Schedule<any>;
   readonly seed: number;
   readonly servers: readonly ServerId[];
-  /** The frame of each step, by event number. */
+  /** The server state and changes after each step, by the number of the step's trace event. */
   readonly frames: ReadonlyMap<number, Frame>;
   /** The times at which processes died, in order. */
   readonly ends: readonly { readonly server: ServerId; readonly at: number }[];
@@ -67,7 +67,10 @@ export function film<C, R>({ until, model, ...options }: FilmOptions<C, R>): Fil
   return { schedule, seed, servers, run, trace, frames, ends, ...checkResult };
 }
 
-/** Returns an invariant that never fails, and records the state after each step. */
+/**
+ * Returns a pseudo-invariant that never fails. It only records the server's state after each step
+ * in `frames`.
+ */
 function frameRecorder(trace: readonly TraceEvent[], frames: Map<number, Frame>): Law {
   const recordFrame: NonNullable<ReturnType<Law['watch']>['step']> = (_, { before, after }) => {
     const changes = stateChanges(before?.context, after.context);

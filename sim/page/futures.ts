@@ -29,7 +29,7 @@ export interface FuturesOptions {
 }
 
 /**
- * Runs the forks, each by replaying the run from its start. Yields the results each time that all
+ * Runs the forks, each by replaying the run from its start. Yields the results so far whenever all
  * forks of one point in time have finished.
  */
 export function* futuresOf<C, R>(

@@ -95,11 +95,14 @@ export interface PageEvent {
   /** The lane of the server, from 0; -1 if the event has no server. */
   readonly lane: number;
   readonly title: string;
-  /** A summary of what the event changed. Omitted if it changed nothing. */
+  /** A summary of what the event changed. Omitted if the event changed nothing. */
   readonly says?: string;
-  /** Set for a milestone: leadership was won or lost, or a fault started or healed. */
+  /** Whether the event is a milestone: leadership was won or lost, or a fault started or healed. */
   readonly isTurn?: true;
-  /** The server's role after a step. This field and the next six are set only for steps. */
+  /**
+   * The server's role after a step. The fields from `role` to `guards` are set only for events of
+   * type `step`.
+   */
   readonly role?: string;
   readonly state?: string;
   readonly term?: number;
@@ -177,7 +180,10 @@ export interface RoleSpan {
   readonly term: number;
 }
 
-/** The last index and the commit index of a server's log, from one point in time until the next. */
+/**
+ * The last index and the commit index of a server's log. They hold from the time `at` until the
+ * next `LogPoint`.
+ */
 export interface LogPoint {
   readonly at: number;
   readonly lastIndex: number;
@@ -331,7 +337,7 @@ export interface Bar {
   readonly outcome: 'done' | 'notDone' | 'unknown';
   /** The linearization point, in virtual ms. */
   readonly moment?: number;
-  /** Set if no linearization explains the result. */
+  /** Set if no valid order of the operations can explain this operation's result. */
   readonly isStuck?: true;
 }
 
@@ -355,7 +361,10 @@ function barsOf({ run: { history }, linearization }: Film): Bar[] {
   });
 }
 
-/** Assigns each operation the first free row of its client. Clients are sorted by number. */
+/**
+ * Assigns each operation the first free display row among those of its client. The clients' rows
+ * are ordered by client number.
+ */
 function rowsOf(history: readonly Operation[]): number[] {
   const rowEndsByClient = new Map<number, number[]>();
   const rowWithinClient = history.map(({ client, called, returned = Number.POSITIVE_INFINITY }) => {

@@ -40,7 +40,7 @@ export class Scale {
     return Math.round((this.left + fraction * (this.right - this.left)) * 10) / 10;
   }
 
-  /** Whether any part of a time range is visible. */
+  /** Whether any part of the time range from `from` to `to` lies within the displayed range. */
   shows(from: number, to: number): boolean {
     return to >= this.from && from <= this.to;
   }
@@ -56,7 +56,7 @@ export class Scale {
   }
 }
 
-/** Rounds up to the next of 1, 2, 5, 10, 20, ... */
+/** Rounds a tick interval up to the next value in the series 1, 2, 5, 10, 20, ... */
 function roundUpStep(minimum: number): number {
   let unit = 0.001;
   while (unit * 10 < minimum) unit *= 10;
@@ -79,7 +79,10 @@ export interface LabelBox {
   readonly bottom: number;
 }
 
-/** How far a label may be moved to avoid lines, and how far it must stay from a line, in px. */
+/**
+ * `shiftMaxPx` is how far a label may be moved to avoid lines. `clearancePx` is the gap that it
+ * must keep from a line.
+ */
 const shiftMaxPx = 90;
 const clearancePx = 4;
 
@@ -272,7 +275,10 @@ export interface LaneLayout {
   readonly laneHeight: number;
 }
 
-/** The offset of a log below the middle of its lane, and its height, in px. */
+/**
+ * `logTop` is how far below the middle of its lane a server's log is drawn, and `logHeight` is the
+ * height of that drawing. Both are in px.
+ */
 const logTop = 10;
 const logHeight = 14;
 /** The height of a row of fault labels above the lanes, in px. */
@@ -330,7 +336,10 @@ function spanShape({ from, to, role }: RoleSpan, scale: Scale, y: number): strin
   return [`<path class="role ${role}" d="M${x1} ${y}H${Math.max(x2, x1 + 1)}"/>`];
 }
 
-/** Labels each term above its start, clear of the message arrows. */
+/**
+ * Draws a "term N" label above the point where each term starts in a lane, avoiding the message
+ * arrows.
+ */
 export function termShapes(
   run: PageRun,
   scale: Scale,

@@ -53,7 +53,10 @@ export function stateChanges(
   return changes;
 }
 
-/** Formats one field of the context as one or more named values. */
+/**
+ * Formats one field of the server's context for display. Returns texts by label, since a field may
+ * be shown as several rows.
+ */
 function fieldTextsOf(name: keyof ServerContext, context: ServerContext): FieldTexts {
   switch (name) {
     case 'log': {
