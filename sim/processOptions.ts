@@ -20,15 +20,18 @@ import { serverRandom } from './random.js';
 import { type LocalTime, processClock } from './time/localTime.js';
 import type { ProcessScheduler } from './time/processScheduler.js';
 
-/** The default segment size. It is small, so that a run of a few seconds fills several segments. */
+/**
+ * The default size of a log segment file. It is small, so that a run of a few seconds fills several
+ * segments.
+ */
 const defaultSegmentBytes = 256 * 1024;
 
 /** Request timeout, in ms, including the wait for a leader. It is short because runs are short. */
 export const requestTimeoutMs = 1_000;
 
 /**
- * How long a server holds a watch request open. This is shorter than in production, because runs
- * are short.
+ * How long a server holds a watch request open. This is shorter than in production, because
+ * simulated runs last only seconds.
  */
 export const watchOptions = { holdMs: 400 };
 

@@ -16,7 +16,10 @@ import { leaderOf } from './simulatedServer.js';
 /** Interval between the proposals that probe for progress, in ms. */
 const probeIntervalMs = 20;
 
-/** The check for progress proposes nothing to a server that has this many uncommitted entries. */
+/**
+ * While probing for progress, no further entry is proposed to a server that already has this many
+ * uncommitted entries.
+ */
 const uncommittedMax = 8;
 
 /** How long pending client operations get to settle, in virtual ms. No client timeout is longer. */
@@ -75,8 +78,9 @@ export function runQuietPeriod<C, R>(run: QuietRun<C, R>, quietMs: number): void
 }
 
 /**
- * Proposes entries until `isDone` returns true or `maxMs` has passed. Servers with a backlog are
- * skipped: a slow disk would otherwise fall ever further behind and fail the check.
+ * Proposes entries until `isDone` returns true or `maxMs` has passed. Servers with many uncommitted
+ * entries are skipped: a slow disk would otherwise fall ever further behind and fail the liveness
+ * check.
  */
 function probeUntil<C, R>(run: QuietRun<C, R>, maxMs: number, isDone: () => boolean): void {
   const startMs = run.nowMs;

@@ -27,9 +27,9 @@ export const purposes = {
 let seedSalt = 0;
 
 /**
- * Calls `run`, and meanwhile mixes the salt `future` into the seed of every draw. The salt is from
- * 1 to 2^32 - 1, or 0 for none. This lets a fork diverge from its original run, although its
- * components keep the original seed.
+ * Calls `run`, and meanwhile mixes `salt` into the seed of every draw. The salt is from 1 to 2^32 -
+ * 1, or 0 for none. This lets a fork diverge from its original run, although its components keep
+ * the original seed.
  */
 export function withSeedSalt<T>(future: number, run: () => T): T {
   const previousSalt = seedSalt;

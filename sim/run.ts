@@ -16,7 +16,7 @@ export interface Refusal {
   readonly code: RaftErrorCode;
   /** The error message for the operator. */
   readonly message: string;
-  /** Virtual time, in ms. */
+  /** The virtual time at which the process refused to start, in ms. */
   readonly at: number;
 }
 
@@ -43,7 +43,10 @@ export interface Run {
   readonly history: readonly Operation[];
   /** For each fault kind, how often it was injected and how often it affected a server. */
   readonly faults: Readonly<Record<string, FaultCount>>;
-  /** Faults that a server correctly detected. These are not violations. */
+  /**
+   * The occasions on which a server detected a fault and correctly refused to start. These are not
+   * violations.
+   */
   readonly detected: readonly Refusal[];
   readonly sometimes: Readonly<Record<string, number>>;
 }

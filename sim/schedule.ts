@@ -43,7 +43,7 @@ export interface Deviation {
   readonly extraMs?: number;
 }
 
-/** Limits on a server's work per event-loop tick, and the delay between ticks. */
+/** Limits on a server's work per event-loop tick ("turn"), and the delay between ticks. */
 export interface Turns extends Partial<TurnLimits> {
   /** Delay of work deferred to the next tick, in virtual ms. Default 0. */
   readonly turnMs?: number;

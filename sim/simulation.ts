@@ -80,7 +80,10 @@ export class Simulation<C = unknown, R = unknown> {
    */
   #future = 0;
 
-  /** A simulation that shares its `clock` with others cannot be forked on its own. */
+  /**
+   * Builds the cluster and schedules its faults and requests. A simulation that shares its `clock`
+   * with others cannot be forked on its own.
+   */
   constructor(options: SimulationOptions<C, R>, clock = new VirtualClock()) {
     const { schedule, seed = 0, stateMachine, laws = [] } = options;
     this.#options = options;
@@ -230,8 +233,8 @@ export class Simulation<C = unknown, R = unknown> {
   }
 
   /**
-   * Runs the quiet period: starts no new faults, and checks that a new entry is committed within
-   * `quietMs` and that all client operations settle.
+   * Runs the fault-free period at the end of a run: starts no new faults, and checks that a new
+   * entry is committed within `quietMs` and that all client operations settle.
    */
   leaveAlone(quietMs: number): void {
     runQuietPeriod(this.#quietRun(), quietMs);

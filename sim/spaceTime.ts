@@ -80,7 +80,10 @@ class Drawing {
     this.#addLine(event.at, caption, event.from, event.server, event.role === 'leader' ? '◆' : '●');
   }
 
-  /** Omits lost AppendEntries messages: most are heartbeats, which would flood the diagram. */
+  /**
+   * Adds a line for a lost message. Skips AppendEntries messages: most are heartbeats, which would
+   * flood the diagram.
+   */
   #addLoss({ at, from, to, event }: LossEvent): void {
     if (event.startsWith('AppendEntries')) return;
     this.#addLine(at, `${event} is lost`, from, to, '×');

@@ -48,15 +48,15 @@ export interface Annotations {
 const width = 880;
 const margin = 14;
 const left = 54;
-/** Leaves space on the right for the labels of the last events. */
+/** The right margin, in px. It leaves space for the labels of the last events. */
 const right = margin + labelOverhangPx;
 const laneHeight = 76;
 const barHeight = 17;
 const lineHeight = 18;
 const axisHeight = 34;
 /**
- * The maximum number of events that the diagram of a failing run shows by default. It shows the
- * last ones.
+ * The maximum number of events that the diagram of a failing run shows by default. Earlier events
+ * are cut off.
  */
 const eventsMax = 600;
 

@@ -71,7 +71,10 @@ function runRounds(lab: Lab, options: RoundOptions): void {
   clerks.checkHistory(options.randomKeys);
 }
 
-/** Runs one round. Returns the number of tokens that each client appended. */
+/**
+ * Runs one round of client calls and faults. Returns the number of tokens (unique strings) that
+ * each client appended.
+ */
 function playRound(lab: Lab, options: RoundOptions, clients: readonly Clerk[]): readonly number[] {
   const appended = clients.map(() => 0);
   const round = { isOver: false };
@@ -143,7 +146,7 @@ const largeStore = { ...smallStore, servers: 5 };
 const unreliableStore = { ...smallStore, unreliable: true };
 const limitedStore = { ...smallStore, ...limitedLog };
 
-/** A thousand sequential appends complete within 33.3 s. */
+/** Tests that a thousand sequential appends complete within 33.3 s. */
 const speed = scenario('K18', 'Speed', smallStore, runSpeedTest);
 const speedWithSnapshots = scenario('K18B', 'SpeedWithSnapshots', limitedStore, runSpeedTest);
 
@@ -180,7 +183,10 @@ const unreliableOneKey = scenario('K19', 'UnreliableOneKey', unreliableStore, (l
   clerks.checkHistory(true);
 });
 
-/** The majority makes progress, and requests to the minority wait until the partition heals. */
+/**
+ * Tests that the majority side of a partition makes progress, and that requests to the minority
+ * side wait until the partition heals.
+ */
 const onePartition = scenario('K20', 'OnePartition', largeStore, (lab) => {
   const clerks = new Clerks(lab);
   clerks.perform(clerks.clerk().put('1', '13'));
@@ -228,7 +234,10 @@ const snapshotRpc = scenario('K21', 'SnapshotRPC', limitedStore, (lab) => {
   clerks.checkHistory();
 });
 
-/** The size of a snapshot depends on the store's contents, not on its history. */
+/**
+ * Tests that the size of a snapshot depends on the store's contents, not on the number of past
+ * writes.
+ */
 const snapshotSize = scenario('K22', 'SnapshotSize', limitedStore, (lab) => {
   const largest = { bytes: 0 };
   watchSnapshots(lab, largest);

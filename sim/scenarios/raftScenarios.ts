@@ -8,7 +8,7 @@ import { type Scenario, scenario } from './scenario.js';
 const snapshotEvery = 10;
 const raftStateBytesMax = 2_000;
 
-/** No trailing entries are kept after a snapshot. */
+/** The settings of the snapshot tests. A server keeps no log entries that its snapshot covers. */
 const snapshotSettings = { servers: 3, snapshotEvery, settings: { trailingEntriesMax: 0 } };
 const fiveUnreliable = { servers: 5, unreliable: true };
 
@@ -167,7 +167,7 @@ const followerFailure = scenario('R6', 'FollowerFailure', { servers: 3 }, (lab) 
   lab.checkUncommitted(4);
 });
 
-/** Like `followerFailure`, but the leaders are disconnected. */
+/** Like `followerFailure`, but disconnects two successive leaders instead of followers. */
 const leaderFailure = scenario('R7', 'LeaderFailure', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3);
   lab.disconnect(lab.checkOneLeader());
@@ -196,7 +196,10 @@ const failAgree = scenario('R8', 'FailAgree', { servers: 3 }, (lab) => {
   lab.agreeOn(107, 3, true);
 });
 
-/** Two servers out of five cannot commit. Their entry may later survive or be replaced. */
+/**
+ * Two servers out of five cannot commit. The entry that their leader accepted may later be
+ * committed or overwritten.
+ */
 const failNoAgree = scenario('R9', 'FailNoAgree', { servers: 5 }, (lab) => {
   lab.agreeOn(10, 5);
   const leader = lab.checkOneLeader();
@@ -309,7 +312,10 @@ const persist2 = scenario('R15', 'Persist2', { servers: 5 }, (lab) => {
   lab.agreeOn(1_000, 5, true);
 });
 
-/** When the only two running servers have logs of different lengths, the longer log wins. */
+/**
+ * When the only two running servers have logs of different lengths, the server with the longer log
+ * becomes leader.
+ */
 const persist3 = scenario('R16', 'Persist3', { servers: 3 }, (lab) => {
   lab.agreeOn(101, 3, true);
   const leader = lab.checkOneLeader();
@@ -387,7 +393,10 @@ const unreliableAgree = scenario('R18', 'UnreliableAgree', fiveUnreliable, (lab)
   lab.agreeOn(100, 5, true);
 });
 
-/** Every command that a client saw committed is in the final log. */
+/**
+ * While servers crash, disconnect and restart at random, every command that a client saw committed
+ * stays in the log.
+ */
 const reliableChurn = scenario('R20', 'ReliableChurn', { servers: 5 }, churn);
 const unreliableChurn = scenario('R21', 'UnreliableChurn', fiveUnreliable, churn);
 
@@ -418,7 +427,10 @@ function churn(lab: Lab): void {
   );
 }
 
-/** Submits each command to all servers, then polls the index at which it was last accepted. */
+/**
+ * Repeatedly submits a random command to all servers, and polls the index at which it was accepted.
+ * Adds the command to `committed` if it is applied there.
+ */
 function* submitLoop(
   lab: Lab,
   client: number,

@@ -65,7 +65,10 @@ export class LocalTime {
     };
   }
 
-  /** Converts local to virtual ms. Rounds up to 1/1,024 ms, so even tiny timers advance time. */
+  /**
+   * Converts a duration on the local clock to virtual ms. Rounds up to 1/1,024 ms, so that even
+   * tiny timers advance time.
+   */
   toVirtualMs(ms: number): number {
     for (const { amount, mattered } of this.#drifts) if (amount() !== 0) mattered();
     return Math.ceil((ms / this.#rate) * 1_024) / 1_024;

@@ -17,7 +17,7 @@ const taskKinds = ['outputs', 'timers', 'inputs'] as const;
 
 type TaskKind = (typeof taskKinds)[number];
 
-/** Work that waits for a pause to end, with the trace event that caused it. */
+/** Work that waits for a pause to end. `origin` is the number of the trace event that caused it. */
 interface QueuedTask {
   readonly run: () => void;
   readonly origin: number;
@@ -30,7 +30,10 @@ export class ProcessScheduler {
   #queues: Record<TaskKind, QueuedTask[]> = emptyQueues();
   /** The time at which the most recently delayed task runs. Later tasks must not run before it. */
   #delayedUntilMs = 0;
-  /** Numbers the host's processes, so that a new process does not run a dead one's tasks. */
+  /**
+   * Counts how often the host's process has died, so that a new process does not run a dead one's
+   * tasks.
+   */
   #incarnation = 0;
 
   constructor(clock: VirtualClock) {

@@ -5,7 +5,10 @@ export interface ScheduledEvent {
   readonly at: number;
   /** Sequence number. Events with the same due time run in FIFO order. */
   readonly number: number;
-  /** The clock's `origin` when the event was scheduled. */
+  /**
+   * The number of the trace event that caused this event: the clock's `origin` when it was
+   * scheduled.
+   */
   readonly origin: number;
   run: (() => void) | undefined;
 }

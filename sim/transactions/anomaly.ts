@@ -3,7 +3,7 @@
  * concern a single read. The others are cycles in the dependency graph.
  */
 export type AnomalyName =
-  /** A transaction contradicts itself. */
+  /** A transaction's read contradicts its own earlier reads or appends. */
   | 'internal inconsistency'
   /** A transaction read a value from an aborted one (G1a). */
   | 'aborted read'
@@ -23,7 +23,10 @@ export type AnomalyName =
   | 'write skew'
   /** Two transactions saw independent writes in opposite orders. */
   | 'long fork'
-  /** Any other cycle with anti-dependencies (G2). */
+  /**
+   * Any other cycle with anti-dependencies, in which a transaction missed a write of the next one
+   * (G2).
+   */
   | 'anti-dependency cycle'
   /**
    * The history is serializable, but a transaction missed the write of one that had already
@@ -56,7 +59,7 @@ export type TransactionVerdict =
   | {
       readonly verdict: 'violated';
       readonly anomaly: AnomalyName;
-      /** A one-line description. */
+      /** A one-line description of the anomaly. */
       readonly explanation: string;
       /** A shortest dependency cycle, as evidence. The last transaction precedes the first. */
       readonly witness: readonly WitnessStep[];

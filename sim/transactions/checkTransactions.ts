@@ -14,8 +14,8 @@ import type { Transaction } from './transaction.js';
 const { 'written over': ww, read: wr, 'not seen': rw, time } = edgeKind;
 
 /**
- * The classes of cycles, most severe first. Each gives the edge kinds that are allowed for the
- * first edge of a cycle, and those for its other edges.
+ * The classes of dependency cycles, most severe first. `first` is the bit mask of the edge kinds
+ * allowed for a cycle's first edge, and `rest` is the mask for its other edges.
  */
 const cycleClasses: readonly {
   readonly first: number;

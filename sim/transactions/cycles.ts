@@ -31,8 +31,8 @@ class TarjanSearch {
   readonly #graph: Graph;
   readonly #kinds: number;
   /**
-   * The order in which each node was discovered, from 1. `#low` holds each node's lowlink, as in
-   * Tarjan's algorithm.
+   * `#discoveryOrder` holds the order in which each node was discovered, from 1. `#lowlinks` holds
+   * each node's lowlink, as in Tarjan's algorithm.
    */
   readonly #order: Int32Array;
   readonly #low: Int32Array;
@@ -98,7 +98,10 @@ class TarjanSearch {
   }
 }
 
-/** Whether an edge has one of the kinds. Edges from a key's auxiliary node match every kind. */
+/**
+ * Whether an edge has one of the kinds in the bit mask `kinds`. Edges that leave a key's auxiliary
+ * node (see `graph.ts`) match every kind.
+ */
 function hasKind({ kinds: kindOf }: Graph, edge: number, kinds: number): boolean {
   const kind = kindOf[edge]!;
   if (isAuxiliaryEdge(kind)) return (kind & edgeKind.time) === 0 || (kinds & edgeKind.time) !== 0;
@@ -144,8 +147,8 @@ class PathSearch {
   readonly #component: Int32Array;
   readonly #kinds: number;
   /**
-   * For each node, the number of the last search that reached it. `#edges` and `#predecessors`
-   * record how that search got there.
+   * For each node, the number of the last search that reached it. `#incomingEdges` and
+   * `#predecessors` record how that search got there.
    */
   readonly #reachedIn: Int32Array;
   readonly #edges: Int32Array;
@@ -161,7 +164,10 @@ class PathSearch {
     this.#predecessors = new Int32Array(graph.nodes);
   }
 
-  /** Returns the shortest path, or `'cut'` if the search stopped at `depthMax`. */
+  /**
+   * Returns the shortest path from `start` to `goal`, undefined if there is none, or `'cut'` if the
+   * search stopped at `depthMax`.
+   */
   from(start: number, goal: number, depthMax: number): readonly CycleStep[] | 'cut' | undefined {
     const { starts, targets } = this.#graph;
     this.#search++;

@@ -24,7 +24,10 @@ export const edgeKind: Readonly<Record<DependencyKind, number>> = {
   'not seen': 4,
   time: 8,
 };
-/** Marks an edge that leaves an auxiliary node. */
+/**
+ * A flag in an edge's kind. It marks an edge that leaves an auxiliary node, which is a node that is
+ * not a transaction.
+ */
 const auxiliaryEdge = 16;
 
 export interface Graph {
@@ -99,7 +102,10 @@ function addVersions(edges: Edges, versions: KeyVersions, keyIndex: number, end:
   }
 }
 
-/** Adds the real-time edges, and returns the new node count. */
+/**
+ * Adds the edges that order transactions in real time. New auxiliary nodes are numbered from
+ * `firstNewNode`. Returns the new node count.
+ */
 function addTime(edges: Edges, history: readonly Transaction[], first: number): number {
   const byEndTime = history.flatMap((transaction, index) => (isDone(transaction) ? [index] : []));
   byEndTime.sort((a, b) => history[a]!.returned! - history[b]!.returned!);
@@ -144,7 +150,7 @@ export interface KeyVersions {
   readonly writers: readonly number[];
   /** The readers of each version, indexed by the length of the list that they saw. */
   readonly readers: readonly (readonly number[] | undefined)[];
-  /** The committed writers whose appends were never observed. */
+  /** The committed transactions whose appends to this key no read has observed. */
   readonly unseen: readonly number[];
 }
 

@@ -8,7 +8,10 @@ import { LabCluster } from './labCluster.js';
 import { assertThat, ScenarioFailed } from './scenarioFailed.js';
 import type { Task } from './task.js';
 
-/** The "election timeout" for which the labs' tests sleep, in ms. */
+/**
+ * The time that the labs' tests wait for an election to finish, in ms. It is not the servers' own
+ * election timeout.
+ */
 export const labElectionTimeoutMs = 1_000;
 
 export class Lab extends LabCluster {

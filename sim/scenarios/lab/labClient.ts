@@ -10,7 +10,10 @@ import { exactClock } from '../../time/exactClock.js';
 import type { LabCluster } from './labCluster.js';
 import type { Task } from './task.js';
 
-/** Shorter retry intervals than in production, because runs are short. */
+/**
+ * Settings for session clients. They retry sooner than in production, because simulated runs are
+ * short.
+ */
 const clientSettings = { patienceMs: 300, retryMaxMs: 80 };
 /** A timeout longer than any scenario. */
 const defaultTimeoutMs = 600_000;
@@ -25,7 +28,10 @@ export class LabClient {
    */
   readonly #commandIds = new Map<Uint8Array, CommandId[]>();
 
-  /** `client` must be unique within the cluster. For `beside`, see {@link ClientPort}. */
+  /**
+   * The number `client` must be unique within the cluster. `beside` is the server whose network
+   * faults also affect this client; see {@link ClientPort}.
+   */
   constructor(lab: LabCluster, client: number, beside?: number) {
     this.#lab = lab;
     this.#client = client;

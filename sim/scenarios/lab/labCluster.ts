@@ -1,7 +1,9 @@
 /**
- * A simulated cluster with the labs' operations to disconnect, crash and restart servers.
+ * A simulated cluster with the operations that the MIT 6.824 lab tests use to disconnect, crash and
+ * restart servers.
  *
- * Lab indexes count only commands, not other log entries such as no-ops and sessions.
+ * A "lab index" is a position in the log that counts only commands, not other entries such as
+ * no-ops and sessions.
  */
 
 import { fromReducer } from '../../../actors/applying/fromReducer.js';
@@ -57,7 +59,7 @@ export class AppliedCommands implements Watch {
     this.#onCommand = onCommand;
   }
 
-  /** Returns how many servers have applied this lab index, possibly through a snapshot. */
+  /** Returns how many servers have applied the `index`th command, possibly through a snapshot. */
   serversAt(index: number): number {
     return [...this.#lastIndex.keys()].filter((id) => this.appliedBy(id) >= index).length;
   }
@@ -66,12 +68,15 @@ export class AppliedCommands implements Watch {
     return this.countAt(this.#lastIndex.get(server) ?? 0);
   }
 
-  /** Returns the number of commands up to a log index, which must have been applied. */
+  /**
+   * Returns the number of commands in the log up to `logIndex`. Some server must already have
+   * applied that index.
+   */
   countAt(logIndex: number): number {
     return this.#counts[logIndex] ?? 0;
   }
 
-  /** Returns the command at this lab index; undefined if no server has applied it. */
+  /** Returns the `index`th command, counting from 1; undefined if no server has applied it. */
   commandAt(index: number): unknown {
     const entry = this.#commands[index - 1];
     return entry === undefined ? undefined : jsonCodec.decode(entry.bytes);
@@ -403,7 +408,10 @@ export class LabCluster extends LabTime {
     return this.simulation.result();
   }
 
-  /** Converts a leader's log index to a lab index. The newest entries may not be in its log yet. */
+  /**
+   * Converts a leader's log index to a lab index, which counts only commands. `logIndex` may belong
+   * to a proposal that is not in the leader's log yet.
+   */
   #labIndex({ snapshot, lastApplied }: ServerActor, logIndex: number): number {
     const { log } = snapshot!.context;
     const unapplied = log.slice(lastApplied + 1, log.length);
@@ -419,7 +427,10 @@ export class LabCluster extends LabTime {
     this.surroundings.weather.add({ touches, mattered: () => {} });
   }
 
-  /** Takes a snapshot in a separate event, because the server is still applying an entry. */
+  /**
+   * Makes a server take a snapshot, in a separate event because the server is still applying an
+   * entry.
+   */
   #snapshotSoon(server: ServerId): void {
     const { actor } = this.#hosts.find(({ id }) => id === server)!;
     this.surroundings.clock.schedule(0, () => actor?.takeSnapshot());

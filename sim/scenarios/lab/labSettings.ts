@@ -3,7 +3,7 @@ import type { Codec, MakeStateMachine } from '../../../actors/applying/stateMach
 import type { Settings } from '../../../machines/settings.js';
 
 export interface LabSettings {
-  /** The row in the scenario table, such as `R1`. */
+  /** The id of the test in the table of scenarios, such as `R1`. */
   readonly row: string;
   /** The name of the test in the labs. */
   readonly name: string;

@@ -4,7 +4,10 @@ import type { VirtualClock } from '../../time/virtualClock.js';
 import { assertThat } from './scenarioFailed.js';
 import { startTask, type Task, type TaskHandle } from './task.js';
 
-/** The `purpose` key for the labs' random draws. The simulator itself does not use it. */
+/**
+ * The `purpose` argument of `draw`, which keeps the lab tests' random numbers independent of the
+ * simulator's own.
+ */
 const labPurpose = 100;
 
 export abstract class LabTime {
