@@ -89,7 +89,10 @@ function common(mode: string) {
     everyProject: compiled
       ? { ...everyTest, ...buildSetup, server: { deps: { external: [compiledModules(root)] } } }
       : everyTest,
-    /** In `--mode all`, narrows the patterns to `*.all.*` files, which `npm test` only samples. */
+    /**
+     * Returns the patterns of the test files to include. In `--mode all`, narrows them to the
+     * `*.all.*` files, of whose cases `npm test` runs only a sample.
+     */
     files: (...patterns: readonly string[]) =>
       triesAll
         ? patterns.flatMap((pattern) =>

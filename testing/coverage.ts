@@ -1,4 +1,7 @@
-/** Transition coverage of model-based tests. A "line" is one transition of the chart. */
+/**
+ * Counts which statechart transitions a model-based test has taken. The public API calls a
+ * transition a "line".
+ */
 
 export interface Coverage {
   /**
@@ -11,9 +14,12 @@ export interface Coverage {
    * otherwise as JSON.
    */
   readonly states: number;
-  /** Whether the exploration was complete. False if there are more states than `limit`. */
+  /**
+   * Whether every reachable state was explored. False if the machine has more states than the
+   * `limit` option allows.
+   */
   readonly isWhole: boolean;
-  /** How often each transition was taken, by name. */
+  /** How often each transition ("line") was taken, by transition name. */
   readonly lines: Readonly<Record<string, number>>;
   /** Names of the transitions that were never taken. */
   readonly untaken: readonly string[];
@@ -29,7 +35,10 @@ export class CoverageCounter {
     this.#transitionCounts = new Map(transitionNames.map((name) => [name, 0]));
   }
 
-  /** Counts a path, given the transitions that each step took. `path[0]` is the initial state. */
+  /**
+   * Adds one test path to the counts. Each element lists the transitions that one step took;
+   * `path[0]` is the initial state.
+   */
   add(path: readonly { readonly lines: readonly string[] }[]): void {
     this.#paths++;
     this.#events += path.length - 1;

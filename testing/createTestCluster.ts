@@ -83,7 +83,9 @@ export interface TestCluster<C, R, Q = never, A = never> extends Connection<C, R
   readonly digest: string;
 }
 
-/** The virtual time that the servers need to be bootstrapped and begin starting, in ms. */
+/**
+ * The virtual time that the servers need to initialize their stores and begin their startup, in ms.
+ */
 const bootstrapMs = 10;
 const withinMsDefault = 10_000;
 
@@ -230,9 +232,10 @@ class SimulatedCluster<C, R, Q, A> implements TestCluster<C, R, Q, A> {
     this.#time.check();
   }
 
-  /** Stops immediately. Pending requests reject with RAFT_STOPPED. */
+  /** Stops the cluster immediately. Pending requests reject with RAFT_STOPPED. */
   async stop(): Promise<void> {
-    // Do not await this: closing the session needs virtual time, which no longer advances.
+    // Do not await the client's `stop`: closing its session needs virtual time, which no longer
+    // advances.
     void this.#client.stop();
     this.#time.stop();
     this.#events.complete();

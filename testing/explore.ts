@@ -1,9 +1,9 @@
 /**
- * Breadth-first exploration of a machine's states, with the shortest path to each. States with the
- * same abstraction count as one, represented by the first that is found. Every path is real: its
- * snapshots come from stepping the machine along exactly that path.
+ * Breadth-first exploration of a machine's states, with the shortest path to each. States that the
+ * `abstract` option maps to the same key count as one, represented by the first that is found.
+ * Every path can be replayed: its snapshots come from stepping the machine along exactly that path.
  *
- * `xstate/graph` has a similar search, but under an abstraction its paths splice states from
+ * `xstate/graph` has a similar search, but when states share a key, its paths splice states from
  * different histories and cannot be replayed. It also skips eventless transitions and does not
  * report which transitions a step took.
  */
@@ -101,8 +101,8 @@ function possibleMoves(
 }
 
 /**
- * How often `repeatUntilNewState` repeats a move at most, while it waits for another timer to be
- * next.
+ * The maximum number of times that `repeatUntilNewState` repeats a move while it waits for a
+ * different timer to become the next one due.
  */
 const repeatsMax = 10_000;
 

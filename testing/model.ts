@@ -68,7 +68,7 @@ export interface ModelState {
   readonly clock: ModelClock;
 }
 
-/** The starting point of a model. */
+/** Where a model starts: the machine's input, and optionally a state to start in. */
 export interface ModelStart {
   readonly input?: unknown;
   /** A state to start in, instead of the machine's initial state. */
@@ -91,7 +91,7 @@ export class MachineModel {
     onTransitionsTaken(this.#scope, (lines) => this.#recordTransitions(lines));
   }
 
-  /** The names of all transitions. */
+  /** The names of all transitions of the machine. The public API calls transitions "lines". */
   get lines(): readonly string[] {
     return [...this.#transitionNames.values()];
   }
@@ -172,9 +172,10 @@ export function canReceive({ type }: EventObject, snapshot: AnyMachineSnapshot):
 type StateNode = AnyStateMachine['root'];
 
 /**
- * Returns every transition of a machine with its name, in chart order. The name consists of state,
- * event and position, as in `open: pay line 1`; diagrams use the same names. If two states share a
- * key, the state's id is used, as in `order.open: pay line 1`.
+ * Returns every transition of a machine with its name, in chart order. The name consists of the
+ * state, the event and the transition's position among those for that event, as in `open: pay line
+ * 1`; diagrams use the same names. If two states share a key, the state's id is used, as in
+ * `order.open: pay line 1`.
  */
 export function transitionNames(
   machine: AnyStateMachine,

@@ -39,7 +39,10 @@ const platformFrame = /\(?node:|(at |\()<anonymous>|\bnodeLeaks\.[jt]s/u;
 
 interface OpenResource {
   readonly type: string;
-  /** The resource, with the internal fields of Node's timers. */
+  /**
+   * Node's object for the resource. If it is a timer, it has the internal fields `_destroyed` and
+   * `_repeat`.
+   */
   readonly resource: { readonly _destroyed?: boolean; readonly _repeat?: number | null };
   /**
    * An error whose stack records where the resource was opened. The stack is formatted only when

@@ -11,7 +11,7 @@ interface Platform extends Pick<DeferGlobals, 'MessageChannel'> {
 const { setImmediate, MessageChannel } = globalThis as unknown as Platform;
 const defer = createDefer({ setImmediate, MessageChannel });
 
-/** Resolves after the microtask queue has drained. */
+/** Resolves on the next event-loop tick, after all pending promise callbacks have run. */
 export function nextEventLoopTick(): Promise<void> {
   return new Promise((resolve) => defer(resolve));
 }

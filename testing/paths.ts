@@ -108,9 +108,9 @@ export async function replayPath(path: ModelPath, sut: Sut<AnyStateMachine>): Pr
   }
 }
 
-/** The system under test diverged from its machine. */
+/** Thrown if the system under test behaves differently from the machine that specifies it. */
 export class PathFailed extends Error {
-  /** The events that were sent, up to the divergence. */
+  /** The events that were sent until the system and the machine first differed. */
   readonly events: readonly EventObject[];
   constructor(events: readonly EventObject[], cause: unknown) {
     const after = events.length === 0 ? 'at the beginning' : `after ${eventsText(events)}`;

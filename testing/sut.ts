@@ -2,8 +2,8 @@
 import type { AnyStateMachine, EventFromLogic, SnapshotFrom } from 'xstate';
 
 /**
- * A fresh system for one path. The results of its methods are awaited. An error or a rejection
- * fails the path.
+ * The system under test, created anew for each test path. The results of its methods are awaited.
+ * An error or a rejection fails the path.
  */
 export interface Sut<M extends AnyStateMachine> {
   /**

@@ -8,7 +8,10 @@ import { LawBrokenInTest } from './lawBrokenInTest.js';
 import { createLeakDetector, type LeakDetector } from './nodeLeaks.js';
 import { nextEventLoopTick } from './nodeTick.js';
 
-/** Maximum number of event-loop ticks to wait for a resource that is due soon. */
+/**
+ * The maximum number of event-loop ticks to wait for a real resource, such as a closing socket, to
+ * finish before it is reported as pending.
+ */
 const ticksMax = 20;
 
 /** Stops the leak detector of a cluster that is garbage-collected without being stopped. */

@@ -5,7 +5,10 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 
-/** Matches the modules that Vite must leave to Node, for `server.deps.external`. */
+/**
+ * Returns a pattern that matches the compiled modules in `dist`. As vitest's
+ * `server.deps.external`, it makes Node load them instead of Vite.
+ */
 export function compiledModules(project: string): RegExp {
   const folder = path.join(project, 'dist', path.sep).replaceAll('\\', '/');
   return new RegExp(folder.replaceAll(/[$()*+.?[\]^{|}]/gu, '\\$&'), 'u');

@@ -65,7 +65,7 @@ function layoutsText(layouts: ReadonlyMap<string, readonly [string, PackedLayout
   return [layoutsFileHeader, ...entries, '};', ''].join('\n');
 }
 
-/** Fills lines with words, up to the line length limit. */
+/** Joins `words` into indented lines of at most `lineLengthMax` characters. */
 function fillLines(words: readonly string[]): readonly string[] {
   const lines: string[] = [];
   let line = '   ';

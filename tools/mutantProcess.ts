@@ -25,7 +25,7 @@ async function handleRequest({ id, sources, search }: MutantSearchRequest) {
   return searchMutant(mutant, { ...search, nowMs: () => performance.now() });
 }
 
-// Exit if the parent has gone.
+// Exit if the parent process has ended or disconnected.
 process.once('disconnect', () => process.exit());
 process.once('message', (request: MutantSearchRequest) => {
   handleRequest(request).then(

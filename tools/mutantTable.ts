@@ -31,7 +31,10 @@ export function mutantPage(verdicts: Verdicts, budget: SearchBudget): string {
   return [introduction(verdicts, budget), ...topics, removalSection()].join('\n');
 }
 
-/** Returns the section on the redundant parts of statecharts, with the reason for each. */
+/**
+ * Returns the Markdown section that lists the statechart parts which can be removed without failing
+ * a test, with the reason for each.
+ */
 export function removalSection(): string {
   const rows = Object.entries(redundantParts).flatMap(([role, parts]) =>
     Object.entries(parts).map(([part, reason]) => `| ${role} | ${part} | ${reason} |`),

@@ -1,4 +1,7 @@
-/** Tries to kill one mutant, by a search in a child process or by its unit test. */
+/**
+ * Tries to detect ("kill") one injected bug (a "mutant"), by a search in a child process or by the
+ * mutant's unit test.
+ */
 import { fork, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -47,7 +50,10 @@ export interface ScheduleSize {
 
 const dist = fileURLToPath(new URL('..', import.meta.url));
 const project = path.dirname(path.resolve(dist));
-/** The time allowed for shrinking, in addition to the search budget. */
+/**
+ * The time that a search process gets for shrinking a failing schedule, in addition to its search
+ * budget.
+ */
 const shrinkTimeMs = 120_000;
 const testTimeoutMs = 600_000;
 
@@ -72,7 +78,10 @@ export function mutantSources({ id, text = [] }: Mutant): Record<string, string>
 /** The search budget for one mutant. */
 export type SearchLimits = Omit<MutantSearchOptions, 'nowMs'>;
 
-/** Tries to kill a mutant by search, then by its pinned schedule, then by its unit test. */
+/**
+ * Tries to detect a mutant's bug by random search, then by the schedule stored with the mutant,
+ * then by its unit test.
+ */
 export async function judgeMutant(mutant: Mutant, limits: SearchLimits): Promise<MutantVerdict> {
   const verdict = await searchVerdict(mutant, limits);
   const { unitTest } = mutant;

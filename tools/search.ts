@@ -35,8 +35,8 @@ interface SearchOptions {
 const counterexamplesFolder = join('properties', 'counterexamples');
 
 /**
- * A search with at least this many runs fails if an event that coverage requires never occurred.
- * Shorter searches may miss some events by chance.
+ * A search with at least this many runs fails if one of the events that every search should reach
+ * never occurred. Shorter searches may miss some events by chance.
  */
 const coverageRunsMin = 3_000;
 

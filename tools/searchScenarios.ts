@@ -38,7 +38,7 @@ const rows: readonly ScenarioRow[] = [
 ];
 
 export interface ScenarioSearch {
-  /** The first seed. Later rounds increment it. */
+  /** The seed of the first pass over all scenarios. Each later pass uses a higher seed. */
   readonly seed: number;
   readonly shard?: CampaignShard | undefined;
   /** Whether to stop the search. Checked before each scenario. */

@@ -24,7 +24,7 @@ export async function sourcePicture(root: string): Promise<string> {
   const chart = { ...server, transitions: [] };
   const title = 'The candidate: its source, and the chart that is drawn from it';
   const source = readFileSync(path.join(root, 'machines', 'candidate.ts'), 'utf8');
-  // Omit the states' tables, which would repeat the source.
+  // Omit the tables of transitions inside the state boxes, which would repeat the source.
   const svg = svgOf(await layeredLayout(chart, false), title);
   return besideSource({ title, source: withoutComments(source), chart, svg });
 }

@@ -140,7 +140,9 @@ export function transactionPicture(): string {
   ].join('\n');
 }
 
-/** Draws the interval from the entry that locks a group's slots to the one that releases them. */
+/**
+ * Draws a bar on a group's lane for the time during which the transaction holds that group's locks.
+ */
 function lockBar(
   events: readonly TimelineEvent[],
   group: string,

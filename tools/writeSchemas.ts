@@ -25,7 +25,9 @@ export const publishedSchemas: ReadonlyMap<string, Schema> = new Map([
   ]),
 ]);
 
-/** Longer lines are broken if possible. */
+/**
+ * A JSON object or array that does not fit within this many characters is split over several lines.
+ */
 const lineLengthMax = 100;
 
 /** Returns each schema as formatted JSON, by file name. */
@@ -54,7 +56,7 @@ function withDefinitions(schema: Schema): object {
   };
   const document = mapChildren(schema) as object;
   const $defs: Record<string, unknown> = {};
-  // Iterating a Set also visits the names added meanwhile.
+  // Iterating over `used` also visits the names that `mapChildren` adds to it meanwhile.
   for (const name of used) $defs[name] = mapChildren(definitions[name]);
   return used.size === 0 ? document : { ...document, $defs };
 }

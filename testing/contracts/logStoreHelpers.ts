@@ -40,7 +40,10 @@ export function openStore(store: LogStore): Promise<Recovered> {
   return resultOf((done) => store.open(done));
 }
 
-/** Bootstraps a store. Rejects on error. */
+/**
+ * Bootstraps a store: writes its identity, its first term and its initial entries. Rejects on
+ * error.
+ */
 export function bootstrapStore(store: LogStore, term: number, entries: readonly Entry[]) {
   return resultOf((done) =>
     store.found(identity, term, entries, (error) => done(error, undefined)),
@@ -53,7 +56,10 @@ export async function openAndBootstrap(store: LogStore): Promise<void> {
   await bootstrapStore(store, 0, []);
 }
 
-/** Appends `writes` and waits until the last is durable. */
+/**
+ * Appends `writes` and waits until the last one is durable. Adds each write number that the store
+ * acknowledges to `acknowledged`.
+ */
 export function appendDurably(
   store: LogStore,
   writes: readonly Write[],

@@ -74,7 +74,9 @@ export function shardableContract<C, Q>(runner: Runner, test: ShardableUnderTest
   registerTests(runner, subject, { 'a shardable state machine': tests });
 }
 
-/** Returns the shards to test: the first two and the last. */
+/**
+ * Returns the shard numbers that the tests use: the machine's first two shards and its last one.
+ */
 function sampleShards({ shardCount }: Machine): readonly number[] {
   check(shardCount >= 3, 'there are at least three shards');
   return [0, 1, shardCount - 1];

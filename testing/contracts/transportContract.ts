@@ -23,7 +23,7 @@ import {
   type TransportPair,
 } from './transportPair.js';
 
-/** The term of every stream in these tests. */
+/** The leader term with which these tests open their streams of forwarded requests. */
 const leaderTerm = 3;
 const hasArrived = (responses: readonly ForwardAnswer[]) => responses.length > 0;
 
@@ -208,7 +208,7 @@ function serversOf(pair: TransportPair, ids: readonly Id[]): Record<string, stri
   return Object.fromEntries(ids.map((id) => [id, pair.options('a').servers[id]!]));
 }
 
-/** Returns the argument of `reach` for a log whose members are `ids`. */
+/** Returns the peer list to pass to `Transport.reach` for a cluster whose members are `ids`. */
 function reachOf(pair: TransportPair, ids: readonly Id[], changes: Partial<Reach> = {}): Reach {
   const servers = serversOf(pair, ids);
   return { servers, stores: {}, retired: [], level: 1, founding: '', index: 7, ...changes };
@@ -218,7 +218,10 @@ function hasRejection(notices: readonly TransportNotice[], pattern: RegExp): boo
   return notices.some((notice) => notice.type === 'refused' && pattern.test(notice.reason));
 }
 
-/** Calls `meet`, checks that it calls back once and asynchronously, and returns the result. */
+/**
+ * Makes server `a` shake hands with `b` by calling `meet`. Checks that `meet` calls back once and
+ * asynchronously, and returns its result.
+ */
 async function handshake(pair: TransportPair): Promise<Newcomer | Error> {
   const responses: (Newcomer | Error)[] = [];
   let isInside = true;

@@ -26,7 +26,7 @@ export interface TransportPair {
   readonly close: () => Promise<void>;
 }
 
-/** Timeout for `eventually`, in ms. */
+/** How long `eventually` waits for its condition before it fails, in ms. */
 const timeoutMs = 60_000;
 
 /** Polls until `condition` is true. On timeout, fails with `expectation`. */
@@ -61,7 +61,10 @@ export function closeTransport(transport: Transport): Promise<void> {
   return new Promise((resolve) => transport.close(resolve));
 }
 
-/** Sends heartbeats until one arrives. Messages may be lost until the connection is established. */
+/**
+ * Waits until `from` is connected to `to`, by sending heartbeats until one arrives. Messages may be
+ * lost until the connection is established.
+ */
 export async function awaitConnection(
   from: Transport,
   fromId: ServerId,
@@ -81,7 +84,10 @@ export async function awaitConnection(
   subscription.unsubscribe();
 }
 
-/** An empty AppendEntries request. Tests identify it by its term. */
+/**
+ * Returns an AppendEntries request without entries. Tests tell these requests apart by their
+ * `term`.
+ */
 export function heartbeat(from: ServerId, term: number): AppendEntriesRequest {
   const positions = { prevLogIndex: 40, prevLogTerm: 1, leaderCommit: 39, round: 5, sentMs: 6 };
   return { type: 'AppendEntriesRequest', from, atMs: 0, term, entries: [], ...positions };
