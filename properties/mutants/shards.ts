@@ -174,5 +174,5 @@ const mutants: Readonly<Record<string, Pick<Mutant, 'bug' | 'breaks' | 'text' | 
 export const shardMutants: readonly Mutant[] = Object.entries(mutants).map(([name, mutant]) => ({
   ...mutant,
   id: `shards-${name}`,
-  ground: shardMoveSpace,
+  searchSpace: shardMoveSpace,
 }));
